@@ -150,6 +150,27 @@ class Faults:
             "cut off", max(2, times // 2), 2000, lambda cluster, leader: cluster.cut_off(leader),
             lambda cluster, leader: cluster.heal(), kind=ProxiedCluster,
         )
+        self.leaving(max(2, times // 2))
+
+    def leaving(self, times):
+        """A client stays with its node until a write fails there, and then uses the next one."""
+        with ProxiedCluster(self.directory) as cluster:
+            create_bucket(cluster)
+            for offset, role in enumerate(("leader", "follower")):
+                waits = []
+                for number in range(times):
+                    # The result depends on where the cut falls between two of the peers' probes.
+                    time.sleep(2 + number / times)
+                    member = (self.settled(cluster) + offset) % cluster.count
+                    clients = [S3Client(address(cluster, each % cluster.count)) for each in (member, member + 1)]
+                    cluster.cut_off(member)
+                    begin = time.monotonic()
+                    statuses = [client.status("PUT", f"/{BUCKET}/leaving", BODY) for client in clients]
+                    waits.append((time.monotonic() - begin) * 1000)
+                    cluster.heal()
+                    if statuses != [503, 200]:
+                        raise RuntimeError(f"the node that was cut off and the next one answered {statuses}")
+                self.add(f"A client leaves a {role} that is cut off, longest of {times}", max(waits), "ms", 3000)
 
     # Followers behind.
 

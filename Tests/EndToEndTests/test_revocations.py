@@ -38,7 +38,9 @@ def code(call, *arguments, **parameters):
 @pytest.fixture(scope="module")
 def nodes(workspace):
     """The leader, and a follower whose messages take long to reach it."""
-    cluster = Cluster(workspace / "revocations", proxied=True, replication={"request_timeout_ms": 60_000})
+    # The long election timeout keeps the follower from counting as cut off while its messages are held back.
+    cluster = Cluster(
+        workspace / "revocations", proxied=True, raft={"election_timeout_ms": 3000}, replication={"request_timeout_ms": 60_000})
     users = [
         {"access_key": USERS[name][0], "secret_key": USERS[name][1], "canonical_id": name, "display_name": name}
         for name in ("alice", "bob")

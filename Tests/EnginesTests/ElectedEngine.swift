@@ -62,6 +62,7 @@ final class ElectedEngine: CoordinatedEngine, LeaderLink {
     var appliedIndex: UInt64? { publication.appliedIndex }
 
     func canStore(_ feature: StoredFeature) -> Bool { true }
+    var isCutOff: Bool { false }
     func viewAtHand(_ options: ReadOptions) throws(EngineError) -> EngineView? { try publication.view() }
 
     func awaitRead(_ options: ReadOptions, completion: @escaping @Sendable (Result<ReadOptions, EngineError>) -> Void) {

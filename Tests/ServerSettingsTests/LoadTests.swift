@@ -58,6 +58,26 @@ struct LoadTests {
         #expect(try parse(off + "\ns3: {address: '127.0.0.1:9200'}").configuration.grpc.address == nil)
     }
 
+    @Test(
+        "A node advertises only a gRPC endpoint that leads to it",
+        arguments: [
+            ["auto", "0.0.0.0:1", "node:7", "node:1"], ["auto", "[::]:1", "[fd00::1]:7", "[fd00::1]:1"],
+            ["auto", "0.0.0.0:1", "[fd00::1]:7", ""], ["auto", "front:1", "node:7", "front:1"],
+            ["auto", "127.0.0.1:1", "node:7", ""], ["auto", "127.0.0.1:1", "localhost:7", "127.0.0.1:1"],
+            ["off", "front:1", "node:7", ""], ["proxy:443", "127.0.0.1:1", "node:7", "proxy:443"],
+        ])
+    func advertising(row: [String]) throws {
+        let setting = try parse("grpc: {advertise_address: '\(row[0])'}").configuration.grpc.advertising
+        let endpoint = try setting.endpoint(bound: NetworkAddress(ofPeer: row[1]), peer: NetworkAddress(ofPeer: row[2]))
+        let text = endpoint?.description ?? ""
+        #expect(text == row[3])
+    }
+
+    @Test("An address that no client can dial is not advertised", arguments: ["0.0.0.0:1", "[::]:1", ":1", "node:0", "node"])
+    func wrongAdvertising(address: String) {
+        #expect(throws: (any Error).self) { _ = try parse("grpc: {advertise_address: '\(address)'}") }
+    }
+
     /// An example as it is shipped, with files where it names some.
     private func example(_ name: String) throws -> LoadedConfiguration {
         let directory = FileManager.default.temporaryDirectory.appending(path: "example-\(UUID())").path

@@ -49,6 +49,9 @@ package protocol ObjectEngine: Sendable {
     /// False while a member of the cluster may run a release that lacks it. Never suspends nor blocks.
     func canStore(_ feature: StoredFeature) -> Bool
 
+    /// The node cannot reach a quorum, so streams of changes should end.
+    var isCutOff: Bool { get }
+
     // MARK: Objects
 
     /// - Throws: `.noSuchKey` (with `deleteMarker` if one hid it then), `.pastUnknown`, `.invalidArgument` for a moment that is to come.

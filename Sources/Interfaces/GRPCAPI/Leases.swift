@@ -4,6 +4,19 @@ import GRPCServer
 import MetadataState
 import SwiftProtobuf
 
+extension RPCGetFeaturesResponse {
+    fileprivate mutating func describe(_ directory: MemberDirectory) {
+        clusterID = directory.cluster.map { "\($0)" } ?? ""
+        nodeID = directory.node
+        for known in directory.members {
+            var member = RPCMember()
+            (member.nodeID, member.endpoint) = (known.node, known.endpoint)
+            (member.tls, member.voter) = (known.usesTLS, known.isVoter)
+            members.append(member)
+        }
+    }
+}
+
 /// These calls need no action of a policy. A caller can use only its own leases.
 extension MetadataService {
     func grantLease(_ message: RPCGrantLeaseRequest, _ context: GRPCContext) -> GRPCReply<RPCGrantLeaseResponse> {
@@ -60,7 +73,9 @@ extension MetadataService {
             do throws(EngineError) {
                 let isAvailable = try await coordinator.engine.hasCoordination()
                 let isUpgraded = engine.canStore(.storeCalls)
+                let directory = await coordinator.engine.leaderLink?.directory()
                 return .with {
+                    if let directory { $0.describe(directory) }
                     $0.coordination = isAvailable
                     ($0.transactionEnds, $0.endBefore, $0.checkEmpty) = (isUpgraded, isUpgraded, isUpgraded)
                     ($0.versionedSetAttributes, $0.longEtags) = (isUpgraded, isUpgraded)

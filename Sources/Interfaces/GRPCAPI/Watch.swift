@@ -181,7 +181,7 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
 
     /// Whether the last decision holds for the newest state of this node.
     var isAdmitted: Bool {
-        decided.millisecondsAgo < Self.decisionMilliseconds && !service.coordinator.engine.publication.isCutOff
+        decided.millisecondsAgo < Self.decisionMilliseconds && !service.engine.isCutOff
             && service.access.areUnchanged(since: accessVersions, for: requests.values)
             && names.allSatisfy { service.engine.bucketAtHand($0) == buckets[$0] }
     }

@@ -91,6 +91,7 @@ struct PeerMessageTests {
 
     static let reports: [PeerMessage] = [
         .store(StoreReport()), .store(storeReport), .introduction(genesis.members[0]),
+        .endpoint(ClientEndpoint(address: Array("node-1:9200".utf8), usesTLS: true)),
         .autopilot(AutopilotStatus(.waiting, next: "replace node 2", reason: "it is silent")),
         .vitals(Vitals(profile: MemberProfile(), start: 1, timings: NodeTimings(), lagMilliseconds: nil, isReady: false)),
         .vitals(

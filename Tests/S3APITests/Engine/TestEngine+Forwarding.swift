@@ -28,6 +28,7 @@ extension TestEngine {
         try await real.getBucketTags(bucket, read: read)
     }
     func canStore(_ feature: StoredFeature) -> Bool { real.canStore(feature) }
+    var isCutOff: Bool { real.isCutOff }
 
     func probe(
         _ replacements: [Replacement], checkKey: @escaping KeyCheck

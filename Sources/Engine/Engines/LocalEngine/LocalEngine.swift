@@ -131,6 +131,7 @@ package final class LocalEngine: CoordinatedEngine {
     package var leaderLink: (any LeaderLink)? { nil }
 
     package func canStore(_ feature: StoredFeature) -> Bool { true }
+    package var isCutOff: Bool { false }
 
     // MARK: Stopping
 

@@ -179,6 +179,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
 
     package var time: TimeBounds { clocks.time }
     package var hasOneClock: Bool { clocks.isAlone }
+    package var isCutOff: Bool { publication.isCutOff }
     package var leaderLink: (any LeaderLink)? { node }
 
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.

@@ -61,6 +61,7 @@ extension ReadThroughEngine {
     package var stateID: UInt64 { base.stateID }
 
     package func canStore(_ feature: StoredFeature) -> Bool { base.canStore(feature) }
+    package var isCutOff: Bool { base.isCutOff }
 
     package func probe(
         _ replacements: [Replacement], checkKey: @escaping KeyCheck

@@ -6,7 +6,7 @@ import TextFormats
 
 /// Which buckets a listener may hear of. A listener stays for days, so this is decided again and again.
 struct ListenerRights<Engine: ObjectEngine>: Sendable {
-    /// Rights that end by the clock, as those of a session, are noticed within this time. So is the loss of the quorum.
+    /// Rights that end by the clock, as those of a session, are noticed within this time.
     private static var decisionPause: Duration { .seconds(3) }
 
     private let access: AccessDecider<Engine>
@@ -93,7 +93,7 @@ struct ListenerRights<Engine: ObjectEngine>: Sendable {
     }
 
     private var isDecisionCurrent: Bool {
-        guard let decided, decided.duration(to: .now) < Self.decisionPause else { return false }
+        guard let decided, decided.duration(to: .now) < Self.decisionPause, !engine.isCutOff else { return false }
         return access.areUnchanged(since: accessVersions, for: [request])
             && (request.bucket.isEmpty || engine.bucketAtHand(request.bucket) == bucket)
     }
