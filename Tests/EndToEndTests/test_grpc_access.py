@@ -47,7 +47,8 @@ def enable_lists(s3, bucket):
     s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls={"Rules": [{"ObjectOwnership": "ObjectWriter"}]})
 
 
-@pytest.mark.parametrize("prefix, allowed", [("closed/", set()), ("open/", {"GetObject", "DownloadObject", "ListObjects", "check", "get"})])
+@pytest.mark.parametrize(
+    "prefix, allowed", [("closed/", set()), ("open/", {"GetObject", "DownloadObject", "ListObjects", "check", "check_empty", "get"})])
 def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, allowed):
     reader = grant(
         allow("s3:GetObject", f"{bucket}/open/*"), allow("s3:ListBucket", bucket, Condition={"StringLike": {"s3:prefix": "open/*"}}))
@@ -70,7 +71,7 @@ def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, a
     }
     operations = {
         "check": target, "put": requests["PutObject"], "delete": target, "set_tags": requests["SetObjectTags"],
-        "set_attributes": {**target, "etag": etag}, "get": target,
+        "set_attributes": {**target, "etag": etag}, "get": target, "check_empty": {**whole, "prefix": f"{prefix}b"},
     }
     for_everyone = {"GrantLease", "KeepAlive", "RevokeLease", "GetLease", "GetFeatures"}
     assert set(requests) == set(METHODS) - for_everyone and set(operations) == set(messages.Operation.DESCRIPTOR.fields_by_name)

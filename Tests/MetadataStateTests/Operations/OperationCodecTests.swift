@@ -27,7 +27,23 @@ import Testing
     static let upload = MultipartUploadReference(
         bucket: reference, key: key, uploadID: UploadID(position: CommitPosition(index: 1 << 50, offset: 7)))
 
-    static let changes = plainChanges + (ControlFormatTests.changes + CoordinationFormatTests.changes).map { $0.change }
+    static let storeCalls: [MetadataChange] = {
+        let (long, body) = (EntityTag(digest: Array(0..<32)), Sample.external("far"))
+        var changes: [MetadataChange] = [
+            SetObjectAttributes(bucket: reference, key: key, expected: .tag(long), attributes: attributes).change,
+            PutObject(bucket: reference, key: key, body: body, etag: long, owner: owner).change,
+            PutPart(upload: upload, number: 1, body: body, etag: long, checksum: nil).change,
+            CompleteMultipartUpload(upload: upload, parts: [CompletedPart(number: 1, etag: .tag(long), checksum: nil)]).change,
+            CheckObject(bucket: reference, key: key, conditions: WriteConditions(ifNoneMatch: [.tag(long)])).change,
+        ]
+        if let check = try? CheckEmpty(bucket: reference, prefix: key.bytes) { changes.append(check.change) }
+        return changes
+    }()
+
+    static let changes: [MetadataChange] = {
+        let later = (ControlFormatTests.changes + CoordinationFormatTests.changes).map { $0.change }
+        return plainChanges + later + storeCalls
+    }()
     private static let plainChanges: [MetadataChange] = [
         .putObject(
             PutObject(
@@ -159,6 +175,11 @@ import Testing
     @Test("Operations come back as they were written", arguments: operations)
     func roundTrip(operation: MetadataOperation) throws {
         #expect(try MetadataOperation(decoding: operation.encoded) == operation)
+    }
+
+    @Test("Older members are never sent a long tag or a store call", arguments: storeCalls)
+    func storeCallVersion(change: MetadataChange) {
+        #expect(MetadataOperation.Payload.change(change).neededVersion == ClusterVersion(14))
     }
 
     @Test("There is an example of every type here")

@@ -130,6 +130,8 @@ import Testing
             bucket: Sample.bucket, source: Sample.key("p/k"), destination: Sample.key("q"), owner: Sample.owner,
             emptiedPrefix: Array("p/".utf8))
         try measure(.change(rename.change), succeeds: false)
+        let check = try CheckEmpty(bucket: Sample.bucket, prefix: Array("p/".utf8)).change
+        try measure(.change(check), within: check.cost, succeeds: false)
     }
 
     @Test("A batch does not search again through the versions that it has deleted")
@@ -166,7 +168,7 @@ import Testing
 
         switch type {
         case .batchOps, .transaction, .completeMultipartUpload, .abortMultipartUpload, .deleteBucket, .expireObjects, .setQuota,
-            .setQuotaWithAllowance, .amendQuota, .revokeLease, .keepLeases, .tidyParts:
+            .setQuotaWithAllowance, .amendQuota, .revokeLease, .keepLeases, .tidyParts, .checkEmpty:
             return nil
         case .putObject, .putProtectedObject:
             return Sample.put(
@@ -175,6 +177,9 @@ import Testing
             try harness.make(Sample.versioning("b", .suspended))
             return Sample.delete("b", name)
         case .renameObject: return Sample.rename(other, to: name)
+        case .setAttributes:
+            try harness.make(Sample.versioning("b", .enabled))
+            return SetObjectAttributes(bucket: bucket, key: Sample.key(other), attributes: attributes).change
         case .updateMetadata:
             return UpdateObjectMetadata(
                 bucket: bucket, key: key, expectedETag: EntityTag(high: 1, low: 2), attributes: attributes

@@ -214,6 +214,12 @@ struct ChangeGenerator {
         let seen = model.buckets[bucket.name]?.versions[key]?.first?.etag
         var attributes = StoredAttributes(contentType: random.pick([nil, "e/f"]), tags: tags())
         attributes.accessControlList = accessControlList()
+        if random.chance(1, in: 2) {
+            return .setAttributes(
+                SetObjectAttributes(
+                    bucket: bucket, key: key, expected: random.chance(1, in: 5) ? match() : .any, attributes: attributes,
+                    keepsTags: random.chance(1, in: 2), conditions: conditions()))
+        }
         return .updateMetadata(
             UpdateObjectMetadata(
                 bucket: bucket, key: key, expectedETag: random.chance(1, in: 5) ? etag() : seen ?? etag(),
@@ -224,6 +230,7 @@ struct ChangeGenerator {
     private mutating func check(_ model: MetadataModel) -> MetadataChange {
         let bucket = reference()
         let key = random.pick(Self.keys)
+        if random.chance(1, in: 3), let check = try? CheckEmpty(bucket: bucket, prefix: key.bytes) { return check.change }
         return .checkObject(
             CheckObject(
                 bucket: bucket, key: key, versionID: versionID(model, of: key, in: bucket), tags: tags(),

@@ -145,12 +145,15 @@ struct MetadataModel: Equatable {
             }
             return old.count == new.count ? nil : (.objectDeleted, name, request.key.bytes)
         case .updateMetadata(let request): return (.metadataChanged, name, request.key.bytes)
+        case .setAttributes(let request):
+            let isInPlace = old?.versioning != .enabled && old?.versions[request.key]?.first?.id == .null
+            return (isInPlace ? .metadataChanged : .objectCreated, name, request.key.bytes)
         case .setObjectTagging(let request): return (.tagsChanged, name, request.key.bytes)
         case .setObjectACL(let request): return (.accessControlListChanged, name, request.key.bytes)
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects,
             .pauseLifecycle,
-            .noteBackup,
+            .noteBackup, .checkEmpty,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
             .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
@@ -227,6 +230,14 @@ struct MetadataModel: Equatable {
                     guard request.tags.allSatisfy(newest.tags.contains),
                         request.mayHaveMoreTags || newest.tags.count == request.tags.count
                     else { throw EngineError(.preconditionFailed) }
+                }
+                return .success(.done)
+            case .setAttributes(let request): return .success(try setAttributes(request, position, timestamp))
+            case .checkEmpty(let request):
+                try self.change(request.bucket) { (bucket, _) throws(EngineError) in
+                    for (key, versions) in bucket.versions where key.bytes.starts(with: request.prefix) {
+                        if versions.first?.isDeleteMarker == false { throw EngineError(.preconditionFailed) }
+                    }
                 }
                 return .success(.done)
             case .trimChanges(let end):
@@ -458,6 +469,28 @@ struct MetadataModel: Equatable {
             if !request.keepsTags { version.tags = request.attributes.tags }
             version.modified = timestamp
             bucket.versions[request.key]?[0] = version
+            return Self.reply(version, bucket)
+        }
+    }
+
+    private mutating func setAttributes(
+        _ request: SetObjectAttributes, _ position: CommitPosition, _ timestamp: UInt64
+    ) throws(EngineError) -> MetadataReply {
+        try change(request.bucket) { (bucket, released) throws(EngineError) in
+            let newest = bucket.versions[request.key]?.first
+            try Self.require(request.conditions, newest)
+            guard var version = newest, !version.isDeleteMarker else { throw EngineError(.noSuchKey, deleteMarker: newest?.id) }
+            try Self.require(WriteConditions(ifMatch: [request.expected]), version)
+            (version.contentType, version.modified) = (request.attributes.contentType, timestamp)
+            version.accessControlList = request.attributes.accessControlList
+            if !request.keepsTags { version.tags = request.attributes.tags }
+            if bucket.versioning != .enabled, version.id == .null {
+                bucket.versions[request.key]?[0] = version
+            } else {
+                version.token = nil
+                version.upload = version.upload.map { _ in UploadID(position: position) }
+                version = Self.place(version, request.key, position, &bucket, &released)
+            }
             return Self.reply(version, bucket)
         }
     }

@@ -37,7 +37,7 @@ struct CoordinationWorkload {
             let versioning: BucketVersioning = bucket.record.versioning == .enabled ? .suspended : .enabled
             return .change(SetBucketVersioning(bucket: reference, versioning: versioning).change)
         }
-        switch random.next(below: 12) {
+        switch random.next(below: 14) {
         case 0..<4: return .change(put())
         case 4..<7: return .change(delete(bucket))
         case 7: return .change(RenameObject(bucket: reference, source: key(), destination: key(), owner: Self.owner).change)
@@ -45,12 +45,27 @@ struct CoordinationWorkload {
             let tags = [ResourceTag(key: "time", value: "\(firstSize)")]
             return .change(SetObjectTagging(bucket: reference, key: key(), versionID: nil, tags: tags).change)
         case 9: return .transaction([put(), delete(bucket), put()])
+        case 10:
+            let attributes = StoredAttributes(contentType: "time/\(firstSize)")
+            return .change(SetObjectAttributes(bucket: reference, key: key(), attributes: attributes).change)
+        case 11:
+            let deletion = DeleteObject(bucket: reference, key: key(), owner: Self.owner).change
+            let prefix: [UInt8] = random.chance(1, in: 4) ? [] : key().bytes
+            guard let check = try? CheckEmpty(bucket: reference, prefix: prefix) else {
+                preconditionFailure("the keys are short")
+            }
+            return .transaction([deletion, check.change])
         default: return .change(upload(bucket))
         }
     }
 
     private mutating func key() -> ObjectKey { Action.key(random.pick(Self.keys)) }
-    private mutating func etag() -> EntityTag { EntityTag(high: 0, low: random.next()) }
+
+    private mutating func etag() -> EntityTag {
+        var etag = EntityTag(high: 0, low: random.next())
+        if random.chance(1, in: 8) { etag.lengthen(1, random.next()) }
+        return etag
+    }
 
     private mutating func body() -> VersionBody {
         let size = firstSize + random.next(below: 6)

@@ -84,6 +84,7 @@ final class CoordinationOracle {
         try checkLeases(before, change, at: entry.index)
         try checkRevisions(before, at: entry.index)
         try checkBodies(before, at: entry.index)
+        try checkPrefixes(before, operation.payload.changes, results, at: entry.index)
     }
 
     /// - Returns: the previous state.
@@ -134,6 +135,26 @@ final class CoordinationOracle {
         let (old, new) = (before.guardedToken, state.guardedToken)
         guard old != new, old > restore.revision else { return }
         try tally.ensure(.tokensFence, new > old, "entry \(index) is guarded by the token \(new), after \(old)")
+    }
+
+    /// The workload puts only plain deletions before such a check.
+    private func checkPrefixes(
+        _ before: CoordinatedState, _ changes: [MetadataChange], _ results: [Result<MetadataReply, EngineError>],
+        at index: LogIndex
+    ) throws(InvariantViolation) {
+        var objects = before.objects
+        for (change, result) in zip(changes, results) {
+            if case .deleteObject(let request) = change { objects["\(request.bucket.name)/\(request.key)"] = nil }
+            guard case .checkEmpty(let check) = change else { continue }
+            var hasPassed = true
+            if case .failure(let error) = result {
+                guard error.code == .preconditionFailed else { continue }
+                hasPassed = false
+            }
+            let prefix = "\(check.bucket.name)/\(String(decoding: check.prefix, as: UTF8.self))"
+            let isEmpty = !objects.keys.contains { $0.hasPrefix(prefix) }
+            try tally.ensure(.transactionsAreWhole, hasPassed == isEmpty, "entry \(index) misjudges whether \(prefix) is empty")
+        }
     }
 
     private func checkBodies(_ before: CoordinatedState, at index: LogIndex) throws(InvariantViolation) {

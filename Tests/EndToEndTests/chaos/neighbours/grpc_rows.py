@@ -56,6 +56,7 @@ add("grpc:CompleteMultipartUpload", lambda t: [[stock.completion(t, stock.full_u
 add("grpc:AbortMultipartUpload", lambda t: [[t.rpc("AbortMultipartUpload", upload=stock.full_upload(t, t.bucket, name))] for name in "01"])
 add("grpc:Commit", lambda t: stock.puts(t, t.bucket, KEYS, INLINE[:6000]), heavy=True)
 add("grpc:Commit+policies", lambda t: stock.puts(stock.user(t), t.bucket, KEYS), heavy=True)
+add("grpc:Commit+empty", lambda t: t.rpc("Commit", operations=[{"check_empty": {"bucket": t.bucket, "prefix": "absent/"}}] * 16))
 
 
 @row("grpc:PutObject", heavy=True, consistency="STRONG")
