@@ -273,8 +273,8 @@ def test_attributes_are_replaced_and_bytes_stay(client, bucket):
     with pytest.raises(InvalidRequest):
         replace(etag, tags={"x": "z"})
     client.set_bucket_versioning(bucket, Versioning.ENABLED)
-    with pytest.raises((InvalidRequest, InvalidState, PreconditionFailed)):
-        replace(etag)
+    replace(etag, content_type="c/d")
+    assert client.get_object(bucket, "k").info.attributes.content_type == "c/d"
 
 
 def test_a_watch_of_some_prefixes_and_kinds(client, bucket):
