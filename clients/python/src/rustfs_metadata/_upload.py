@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import math
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -10,7 +11,8 @@ from functools import partial
 from typing import BinaryIO, Generic
 
 from ._generated import metadata_pb2 as m
-from ._nodes import Answer, Headers, Node
+from ._node import Answer, Node
+from .credentials import Headers
 from .errors import MetadataError, OutcomeUnknown, Unavailable
 
 _PIECE_BYTES_MAX = 256 << 10
@@ -20,7 +22,11 @@ _Request = m.UploadObjectRequest | m.UploadPartRequest
 class Upload(Generic[Answer]):
     """Attempts to send a source. gRPC reads it on a thread of its own, which may still be at it when an attempt has failed."""
 
-    def __init__(self, name: str, head: _Request, answer: type[Answer], source: bytes | BinaryIO | Iterable[bytes]) -> None:
+    def __init__(
+        self, name: str, head: _Request, answer: type[Answer], source: bytes | BinaryIO | Iterable[bytes], patience: float,
+        deadline: float = math.inf,
+    ) -> None:
+        self._patience, self._deadline = patience, deadline
         self._name, self._head, self._answer = name, head, answer
         self._open, self._can_reopen = _opener(source)
         # Held while the source is read, which may take long. The other lock is held for moments.
@@ -40,7 +46,8 @@ class Upload(Generic[Answer]):
             self._is_touched = self._is_complete = False
             messages = self._messages(self._attempt)
         try:
-            return node.upload(self._name, messages, self._answer, headers, rest if headers and self._can_reopen else 0)
+            return node.upload(
+                self._name, messages, self._answer, headers, rest if headers and self._can_reopen else 0, self._patience, self._deadline)
         except MetadataError as error:
             with self._lock:
                 # What the thread of this attempt still reads goes nowhere.

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import itertools
+import math
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from types import TracebackType
 from typing import BinaryIO
 
 import grpc
 
+from ._clock import now
 from ._contenders import Queues
 from ._generated import metadata_pb2 as m
-from ._nodes import Answers, Nodes
+from ._node import Answers
+from ._nodes import Nodes
 from ._upload import Upload
+from .credentials import Credentials, Keys
 from .errors import NotFound
 from .lease import Keeper, Lease, grant, lease_id, revoke
 from .recipes import Election, Lock
@@ -29,25 +34,42 @@ _SMALL_BODY_BYTES_MAX = 128 << 10
 _ACKNOWLEDGED_COUNT_MAX = 1000
 
 
+def _transfer_deadline(timeout: float | None) -> float:
+    """The client's default timeout does not end a transfer that keeps moving, since it knows nothing of the body's size."""
+    return math.inf if timeout is None else now() + timeout
+
+
 class Client:
     """Calls the nodes of a cluster. May be used by several threads.
 
     `endpoints`: `host:port` of each node's gRPC endpoint. The first one is asked until it fails, then the next.
     `tls`: True for the authorities that are generally trusted, or a PEM file with the right ones. Without it keys cross the network in
     the clear.
-    `timeout`: seconds for a call, with all its attempts; of a stream, until it begins. Each call can have its own.
+    `timeout`: seconds for a call, with all its attempts; for a stream, each wait for the cluster. Each call can have its own.
+    `credentials`: in place of the keys, a function that is called now, before its result expires, and when a node refuses it.
+    `discover`: whether the cluster's other members are used when the endpoints fail. By default they are, except behind a proxy.
     `failover_timeout`: seconds within which a node that is frozen or cut off is left. It does not limit how long a call may take.
 
     A call goes on at another node when one is gone, or could not do it. A write takes effect at most once, and raises `OutcomeUnknown` if
     the client cannot find out whether it did."""
 
     def __init__(
-        self, endpoints: Sequence[str], *, access_key: str, secret_key: str, session_token: str | None = None,
+        self, endpoints: Sequence[str], *, access_key: str | None = None, secret_key: str | None = None, session_token: str | None = None,
         tls: bool | str | os.PathLike[str] = False, timeout: float = 30, failover_timeout: float = 3,
+        credentials: Credentials | Callable[[], Credentials] | None = None, discover: bool | None = None,
     ) -> None:
-        self._nodes = Nodes(endpoints, access_key, secret_key, session_token, tls, timeout, failover_timeout)
+        if credentials is None and access_key is not None and secret_key is not None:
+            credentials = Credentials(access_key, secret_key, session_token)
+        elif credentials is None or access_key or secret_key or session_token:
+            raise TypeError("pass either access_key and secret_key, or credentials")
+        self._nodes = Nodes(endpoints, Keys(credentials), tls, timeout, failover_timeout, discover)
         self._keeper = Keeper(self._nodes)
         self._queues = Queues(self._nodes, self._keeper)
+
+    @property
+    def endpoints(self) -> list[str]:
+        """Those that calls may go to now: the given ones, and then those of the members that the client has learned."""
+        return [node.endpoint for node in self._nodes.members.nodes]
 
     def close(self) -> None:
         """Revokes the leases that the client keeps alive, which releases its locks, and ends all calls."""
@@ -60,7 +82,7 @@ class Client:
 
     def supports_coordination(self, *, timeout: float | None = None) -> bool:
         """Whether the whole cluster has revisions, leases, released bodies and request ids. Once true, it stays true."""
-        return self._nodes.ask(self._nodes.has_coordination, timeout)
+        return self._nodes.supports("coordination", timeout)
 
     def __enter__(self) -> Client:
         return self
@@ -80,7 +102,8 @@ class Client:
 
     def get_bucket(self, bucket: str, *, read: Consistency = Linearizable(), timeout: float | None = None) -> Bucket:
         request = m.GetBucketRequest(bucket=bucket, read=read._message())
-        return Bucket._of(self._nodes.unary("GetBucket", request, m.GetBucketResponse, timeout, is_read=True).bucket)
+        answer, level = self._nodes.unary_with_level("GetBucket", request, m.GetBucketResponse, timeout, is_read=True)
+        return Bucket._of(answer.bucket, level)
 
     def list_buckets(self, *, prefix: str = "", timeout: float | None = None) -> Iterator[Bucket]:
         """The buckets of the caller's account, in the order of their names."""
@@ -114,12 +137,11 @@ class Client:
         `write`: a body of more than 128 KiB is always written strongly.
         Raises `PreconditionFailed`, or `NotFound` if there is none to match."""
         if not isinstance(body, ExternalBody) and len(body) > _SMALL_BODY_BYTES_MAX:
-            return self.upload_object(
-                bucket, key, body, attributes=attributes, if_absent=if_absent, if_match=if_match, timeout=timeout, if_revision=if_revision,
-                lease=lease, modified=modified)
+            target = put_request(bucket, key, b"", attributes, if_absent, if_match, if_revision, lease, modified).object
+            return self._upload(target, body, timeout, _transfer_deadline(timeout))
         request = put_request(bucket, key, body, attributes, if_absent, if_match, if_revision, lease, modified)
         request.MergeFrom(m.PutObjectRequest(consistency=write.name))
-        return PutResult._of(self._nodes.unary("PutObject", request, m.PutObjectResponse, timeout))
+        return PutResult._of(*self._nodes.unary_with_level("PutObject", request, m.PutObjectResponse, timeout))
 
     def upload_object(
         self, bucket: str, key: str, source: bytes | BinaryIO | Iterable[bytes], *, attributes: Attributes | None = None,
@@ -128,10 +150,16 @@ class Client:
     ) -> PutResult:
         """As `put_object`, for bodies of any size: from a file that is open for reading bytes, or from pieces.
 
-        `timeout`: until an attempt is the last one. An attempt itself takes as long as it needs. What can be read only once is sent only
-        once."""
+        `timeout`: limits each wait for the node, and no attempt begins after it. An upload that keeps moving takes as long as it needs.
+        What can be read only once is sent only once."""
         target = put_request(bucket, key, b"", attributes, if_absent, if_match, if_revision, lease, modified).object
-        upload = Upload("UploadObject", m.UploadObjectRequest(object=target), m.PutObjectResponse, source)
+        return self._upload(target, source, timeout, math.inf)
+
+    def _upload(
+        self, target: m.ObjectToPut, source: bytes | BinaryIO | Iterable[bytes], timeout: float | None, deadline: float
+    ) -> PutResult:
+        head = m.UploadObjectRequest(object=target)
+        upload = Upload("UploadObject", head, m.PutObjectResponse, source, self._nodes.seconds(timeout), deadline)
         return PutResult._of(self._nodes.write(target, upload.send, timeout, upload.may_repeat))
 
     def get_object(
@@ -142,11 +170,14 @@ class Client:
 
         `as_of`: the version that was the newest at a time, or at an index of the log. The bucket must have had versioning then."""
         request = m.GetObjectRequest(bucket=bucket, key=key, version_id=version_id, as_of=moment_message(as_of), read=read._message())
-        found = GetResult._of(self._nodes.unary("GetObject", request, m.GetObjectResponse, timeout, is_read=True))
+        deadline = _transfer_deadline(timeout)
+        found = GetResult._of(*self._nodes.unary_with_level("GetObject", request, m.GetObjectResponse, timeout, is_read=True))
         if found.body is not None:
             return Object(found.info, found.body)
-        with self.download_object(bucket, key, version_id=version_id, as_of=as_of, read=read) as download:
-            return Object(download.info, download.read())
+        whole = m.DownloadObjectRequest(bucket=bucket, key=key, version_id=version_id, as_of=moment_message(as_of), read=request.read)
+        with Download(self._nodes, whole, timeout, deadline) as download:
+            body = download.read()
+            return Object(replace(download.info, consistency=download.consistency), body)
 
     def head_object(
         self, bucket: str, key: str, *, version_id: str = "", as_of: datetime | int | None = None, read: Consistency = Linearizable(),
@@ -154,18 +185,19 @@ class Client:
     ) -> ObjectInfo:
         request = m.GetObjectRequest(
             bucket=bucket, key=key, version_id=version_id, as_of=moment_message(as_of), read=read._message(), without_body=True)
-        return ObjectInfo._of(self._nodes.unary("GetObject", request, m.GetObjectResponse, timeout, is_read=True).object)
+        answer, level = self._nodes.unary_with_level("GetObject", request, m.GetObjectResponse, timeout, is_read=True)
+        return ObjectInfo._of(answer.object, level)
 
     def download_object(
         self, bucket: str, key: str, *, version_id: str = "", offset: int = 0, length: int | None = None,
-        as_of: datetime | int | None = None, read: Consistency = Linearizable(),
+        as_of: datetime | int | None = None, read: Consistency = Linearizable(), timeout: float | None = None,
     ) -> Download:
         """The bytes of a version, piece by piece: at most `length` of them (at least 1) from `offset` on."""
         if length is not None and length < 1:
             raise ValueError("length must be at least 1")
         return Download(self._nodes, m.DownloadObjectRequest(
             bucket=bucket, key=key, version_id=version_id, as_of=moment_message(as_of), read=read._message(), offset=offset,
-            length=length or 0))
+            length=length or 0), timeout)
 
     def delete_object(
         self, bucket: str, key: str, *, version_id: str = "", if_match: str | Iterable[str] = (),
@@ -176,7 +208,7 @@ class Client:
         `version_id`: this version goes for good."""
         request = delete_request(bucket, key, version_id, if_match, if_revision)
         request.MergeFrom(m.DeleteObjectRequest(consistency=write.name))
-        return DeleteResult._of(self._nodes.unary("DeleteObject", request, m.DeleteObjectResponse, timeout))
+        return DeleteResult._of(*self._nodes.unary_with_level("DeleteObject", request, m.DeleteObjectResponse, timeout))
 
     def rename_object(
         self, bucket: str, key: str, new_key: str, *, if_absent: bool = False, if_match: str | Iterable[str] = (),
@@ -215,22 +247,25 @@ class Client:
 
     def list_objects(
         self, bucket: str, *, prefix: str = "", delimiter: str = "", start_after: str = "", limit: int = 0,
-        as_of: datetime | int | None = None, read: Consistency = Linearizable(), with_bodies: bool = False,
+        as_of: datetime | int | None = None, read: Consistency = Linearizable(), with_bodies: bool = False, end_before: str = "",
+        timeout: float | None = None,
     ) -> Listing:
         """All keys, or the first `limit` of them. With a delimiter, keys that have it behind the prefix are shown as one common prefix.
 
-        `with_bodies`: entries include small bodies and the descriptions of external ones."""
+        `with_bodies`: entries include small bodies and the descriptions of external ones.
+        `end_before`: only keys that sort before this one."""
         return Listing(self._nodes, m.ListObjectsRequest(
             bucket=bucket, prefix=prefix, delimiter=delimiter, start_after=start_after, limit=limit, as_of=moment_message(as_of),
-            read=read._message(), with_bodies=with_bodies))
+            read=read._message(), with_bodies=with_bodies, end_before=end_before), timeout)
 
     def list_object_versions(
         self, bucket: str, *, prefix: str = "", delimiter: str = "", start_after: str = "", limit: int = 0,
-        read: Consistency = Linearizable(),
+        read: Consistency = Linearizable(), end_before: str = "", timeout: float | None = None,
     ) -> VersionListing:
         """As `list_objects`, with all versions and delete markers."""
         return VersionListing(self._nodes, m.ListObjectVersionsRequest(
-            bucket=bucket, prefix=prefix, delimiter=delimiter, start_after=start_after, limit=limit, read=read._message()))
+            bucket=bucket, prefix=prefix, delimiter=delimiter, start_after=start_after, limit=limit, read=read._message(),
+            end_before=end_before), timeout)
 
     # Multipart uploads, which are those of S3
 
@@ -252,7 +287,7 @@ class Client:
         if isinstance(source, ExternalBody):
             head.target.external.CopyFrom(source._message())
             source = b""
-        sending = Upload("UploadPart", head, m.UploadPartResponse, source)
+        sending = Upload("UploadPart", head, m.UploadPartResponse, source, self._nodes.seconds(timeout))
         return Part._of(self._nodes.write(head, sending.send, timeout, sending.may_repeat).part)
 
     def complete_multipart_upload(
@@ -293,16 +328,17 @@ class Client:
 
     def watch(
         self, buckets: str | Iterable[str], *, prefixes: str | Iterable[str] = (), kinds: Iterable[ChangeKind] = (),
-        after: Position | None = None, from_oldest: bool = False, with_bodies: bool = False,
+        after: Position | None = None, from_oldest: bool = False, with_bodies: bool = False, timeout: float | None = None,
     ) -> Watch:
         """Every change in some buckets: after a position, from the oldest that is kept, or from now on.
 
-        `prefixes`: only of keys that begin with one of them. `kinds`: only of these kinds. `with_bodies`: as in a listing."""
+        `prefixes`: only of keys that begin with one of them. `kinds`: only of these kinds. `with_bodies`: as in a listing.
+        `timeout`: for starting and for resuming. The wait for a change has no limit."""
         if after and not isinstance(after, Position):
             raise TypeError("after must be a Position; Position.parse reads one from text")
         return Watch(self._nodes, m.WatchRequest(
             buckets=texts(buckets), prefixes=texts(prefixes), kinds=[kind.name for kind in kinds],
-            after=after._message() if after else None, from_oldest=from_oldest, with_bodies=with_bodies))
+            after=after._message() if after else None, from_oldest=from_oldest, with_bodies=with_bodies), timeout)
 
     # External bodies that nothing refers to any more
 

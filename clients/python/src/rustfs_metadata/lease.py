@@ -7,12 +7,15 @@ import math
 import os
 import queue
 import threading
+import weakref
 from collections import deque
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from ._clock import now, until
 from ._generated import metadata_pb2 as m
-from ._nodes import Answers, Node, Nodes, now
-from .errors import LeaseLost, MetadataError, NotFound, OutcomeUnknown, Unavailable
+from ._node import Answers, Node
+from ._nodes import Nodes
+from .errors import LeaseLost, MetadataError, NotFound, OutcomeUnknown, Unauthenticated, Unavailable
 
 if TYPE_CHECKING:
     from typing_extensions import Self  # noqa: UP035 (Python 3.10 lacks typing.Self)
@@ -53,6 +56,8 @@ class Lease:
         self._reason = "could not be renewed in time"
         self._expires = requested + self.ttl * _TRUSTED_SHARE
         self._due = requested + self.ttl / 3
+        # Those of the locks that depend on it.
+        self._conditions: weakref.WeakSet[threading.Condition] = weakref.WeakSet()
         self._awaited: Node | None = None
         # Short enough to ask four nodes before the lease expires.
         self._patience = min(self.ttl / 6, keeper.nodes.failover_timeout * 5 / 6)
@@ -98,13 +103,14 @@ class Lease:
 
 
 class _Stream:
-    def __init__(self, node: Node) -> None:
+    def __init__(self) -> None:
         self.requests: queue.SimpleQueue[m.KeepAliveRequest | None] = queue.SimpleQueue()
         self.sent: deque[float] = deque()
-        self.call = node.keep_alive(iter(self.requests.get, None))
+        self.call: Any = None
 
     def close(self) -> None:
-        self.call.cancel()
+        if self.call:
+            self.call.cancel()
         self.requests.put(None)
 
 
@@ -115,7 +121,9 @@ class Keeper:
 
     def __init__(self, nodes: Nodes) -> None:
         self.nodes = nodes
-        self.changed = threading.Condition()
+        # Guards the client's leases and locks. It is never held while a call waits.
+        self.mutex = threading.RLock()
+        self.changed = threading.Condition(self.mutex)
         self.leases: dict[int, Lease] = {}
         self._streams: dict[Node, _Stream] = {}
         self._late: set[Node] = set()
@@ -134,13 +142,15 @@ class Keeper:
 
     def grant(self, ttl: float, timeout: float | None) -> Lease:
         self.check_process()
-        deadline = now() + (self.nodes.timeout if timeout is None else timeout)
+        deadline = now() + self.nodes.seconds(timeout)
         while True:
             requested = now()
             lease = Lease(self, grant(self.nodes, ttl, max(0.0, deadline - requested)), requested)
             # A failover may have used up most of its time. Then it is left to expire, with nothing attached.
             if lease.remaining > ttl / 3:
                 break
+            if now() >= deadline:
+                raise Unavailable("No lease was granted in time.")
         with self.changed:
             if self._is_closed:
                 raise ValueError("The client is closed.")
@@ -157,6 +167,8 @@ class Keeper:
             if lease := self.leases.pop(number, None):
                 lease._reason = reason
                 lease._ended.set()
+                for condition in lease._conditions:
+                    condition.notify_all()
             if not self.leases:
                 self.changed.notify()
 
@@ -170,10 +182,23 @@ class Keeper:
                 self.drop(number, "ended when its client was closed")
         # What cannot be revoked in this time expires.
         deadline = now() + self.nodes.failover_timeout
-        for number in numbers:
-            if (rest := deadline - now()) > 0:
-                with contextlib.suppress(MetadataError):
-                    revoke(self.nodes, number, rest)
+        rest = iter(numbers)
+
+        def revoke_rest() -> None:
+            for number in rest:
+                if seconds := until(deadline):
+                    with contextlib.suppress(MetadataError, ValueError):
+                        revoke(self.nodes, number, seconds)
+
+        threads = []
+        # No thread can start while the interpreter exits.
+        with contextlib.suppress(RuntimeError):
+            for _ in range(min(len(numbers) // 8, 16)):
+                (thread := threading.Thread(target=revoke_rest, name="rustfs-close", daemon=True)).start()
+                threads.append(thread)
+        revoke_rest()
+        for thread in threads:
+            thread.join()
 
     def _schedule(self, lease: Lease, due: float) -> None:
         lease._due = due
@@ -200,12 +225,12 @@ class Keeper:
                 due.append(lease)
         if not due:
             return
-        node = self.nodes.current
+        node = self.nodes.members.current
         if late := next((lease._awaited for lease in due if lease._awaited), None):
             self._late.add(late)
-            node = self.nodes.after(late)
+            node = self.nodes.members.after(late)
         if (stream := self._streams.get(node)) is None:
-            stream = self._streams[node] = _Stream(node)
+            stream = self._streams[node] = _Stream()
             threading.Thread(target=self._receive, args=(node, stream), name="rustfs-keep-alive", daemon=True).start()
         for lease in due:
             lease._awaited, lease._due = node, time + lease._patience
@@ -215,19 +240,31 @@ class Keeper:
 
     def _receive(self, node: Node, stream: _Stream) -> None:
         cause = "the node ended the stream"
+        keys = self.nodes.keys.headers
         try:
+            node.prepare(now() + self.nodes.failover_timeout)
+            with self.changed:
+                if self._streams.get(node) is not stream:
+                    return
+                stream.call = node.keep_alive(iter(stream.requests.get, None))
             for answer in Answers[m.KeepAliveResponse](node, stream.call):
+                self.nodes.keys.refresh(deadline=0)
+                self.nodes.members.note_answer()
                 with self.changed:
                     self._note(answer, stream.sent.popleft())
                     # Other calls move only to a node that has answered. During an election, all nodes are late.
                     while self._late:
-                        self.nodes.leave(self._late.pop(), to=node)
-                    if node is self.nodes.current:
+                        self.nodes.members.leave(self._late.pop(), to=node)
+                    if node is self.nodes.members.current:
                         # An idle stream causes pings, and a proxy built on gRPC ends the connection after a few.
                         soon = now() + self.nodes.failover_timeout
                         self._close_streams(keeping=node if any(lease._due < soon for lease in self.leases.values()) else None)
-        except MetadataError as error:
+        except (MetadataError, ValueError) as error:
             cause = str(error)
+            node.distrust()
+            if isinstance(error, Unauthenticated):
+                with contextlib.suppress(Unavailable):
+                    self.nodes.keys.replace(keys, deadline=0)
         stream.close()
         with self.changed:
             if self._streams.get(node) is stream:

@@ -8,10 +8,11 @@ from collections.abc import Generator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from ._contenders import POLL_SECONDS, Entry, Queues, is_contender
+from ._clock import now, until
+from ._contenders import POLL_SECONDS, Entry, Queues
 from ._generated import metadata_pb2 as m
-from ._nodes import now
-from .errors import LockLost, PositionLost, Unavailable
+from ._queue import PAUSE_SECONDS, is_contender
+from .errors import LockLost, OutcomeUnknown, PositionLost, Unavailable
 from .lease import Lease, check_ttl
 from .streams import Listing, Watch
 from .transaction import Transaction
@@ -19,6 +20,9 @@ from .types import Position
 
 if TYPE_CHECKING:
     from typing_extensions import Self  # noqa: UP035 (Python 3.10 lacks typing.Self)
+
+# How long after its timeout a waiter may take to leave the queue.
+_GRACE_SECONDS = 1.0
 
 
 class _Contender:
@@ -30,6 +34,7 @@ class _Contender:
             raise ValueError("lease must come from lease() of the same client")
         self.bucket, self.name = bucket, name
         self._queues, self._nodes, self._prefix, self._ttl, self._lease = queues, queues.nodes, name + "/", ttl, lease
+        self._failover_seconds = min(self._nodes.timeout, 2 * self._nodes.failover_timeout)
         # Threads that share this object take turns, so one that has lost the lock never sees the token of the next.
         self._turn = threading.Lock()
         self._owner: threading.Thread | None = None
@@ -66,10 +71,6 @@ class _Contender:
             raise RuntimeError(f"{self.name} has not been acquired.")
         return entry
 
-    def _call_seconds(self, deadline: float) -> float:
-        """Even a caller that does not wait for others gives each call the time for a failover."""
-        return min(self._nodes.timeout, max(deadline - now(), 2 * self._nodes.failover_timeout))
-
     def _acquire(self, value: bytes, blocking: bool, timeout: float | None) -> bool:
         self._queues.keeper.check_process()
         if not isinstance(blocking, bool):
@@ -80,11 +81,13 @@ class _Contender:
         if seconds == math.inf and self._owner is threading.current_thread():
             raise RuntimeError(f"This thread has already acquired {self.name}. Release it or resign first, even if it was lost.")
         deadline = now() + seconds
+        # Even a caller that does not wait for others gives the cluster the time for a failover.
+        limit = max(deadline + _GRACE_SECONDS, now() + self._failover_seconds)
         if not self._turn.acquire(timeout=-1 if seconds == math.inf else seconds):
             return False
         won: Entry | None = None
         try:
-            won = self._contend(value, deadline)
+            won = self._contend(value, deadline, limit)
             return won is not None
         finally:
             if won:
@@ -92,22 +95,27 @@ class _Contender:
             else:
                 self._turn.release()
 
-    def _contend(self, value: bytes, deadline: float) -> Entry | None:
-        """A contender that loses its entry while it waits joins the queue again, at the end."""
+    def _contend(self, value: bytes, deadline: float, limit: float) -> Entry | None:
+        """Waits for others until `deadline`, and for the cluster until `limit`. After losing its entry it joins again, at the end."""
         while True:
             if self._lease:
                 self._lease.check()
-            seconds, has_won = self._call_seconds(deadline), False
-            entry = self._queues.join(self.bucket, self._prefix)
+            has_won, seconds_to_leave = False, self._failover_seconds
+            entry = self._queues.join(self.bucket, self._prefix, limit)
             try:
-                entry.put(value, self._lease or entry.queue.lease(self._ttl, seconds), seconds)
-                if has_won := entry.wait(deadline, seconds):
+                entry.put(value, self._lease or self._queues.lease(entry.queue, self._ttl, limit), limit)
+                if has_won := entry.wait(deadline, limit):
                     return entry
                 if entry.revision and now() >= deadline:
                     return None
+            except (Unavailable, OutcomeUnknown):
+                seconds_to_leave = 0
+                # A client that has never reached its cluster probably has the wrong endpoints.
+                if now() >= deadline or not self._nodes.is_coordinated or self._nodes.closed.wait(PAUSE_SECONDS):
+                    raise
             finally:
                 if not has_won:
-                    entry.leave(self._call_seconds(0))
+                    entry.leave(min(seconds_to_leave, until(limit)))
 
     def _release(self) -> bool | None:
         """Returns whether it was still held, or None if it was not acquired."""
@@ -118,7 +126,7 @@ class _Contender:
                 return None
             self._entry = self._owner = None
         try:
-            return entry.leave(self._call_seconds(0))
+            return entry.leave(self._failover_seconds)
         finally:
             self._turn.release()
 
@@ -141,11 +149,12 @@ class Lock(_Contender):
 
     def release(self) -> None:
         """Raises `LockLost` if the lock had been lost. If no node answers, the release continues in the background."""
+        cause = self._entry.queue.failure if self._entry else None
         was_held = self._release()
         if was_held is None:
             raise RuntimeError(f"{self.name} has not been acquired.")
         if not was_held:
-            raise LockLost(f"The lock {self.name} was lost before it was released.", code="LockLost")
+            raise LockLost(f"The lock {self.name} was lost before it was released.", code="LockLost") from cause
 
     def __enter__(self) -> Self:
         self.acquire()
@@ -182,9 +191,9 @@ class Election(_Contender):
         """Lets the next candidate lead. It does nothing unless a campaign has been won."""
         self._release()
 
-    def leader(self) -> Leader | None:
+    def leader(self, *, timeout: float | None = None) -> Leader | None:
         """The current leader, by a linearizable read."""
-        return self._read()[0]
+        return self._read(timeout)[0]
 
     def observe(self) -> Generator[Leader | None, None, None]:
         """Yields the leader now and whenever it changes, or None while there is none. A leader that is already gone is skipped.
@@ -203,14 +212,15 @@ class Election(_Contender):
                         if leader is None or change.key == leader.key:
                             break
             except (Unavailable, PositionLost):
-                self._nodes.closed.wait(POLL_SECONDS)
+                self._nodes.closed.wait(PAUSE_SECONDS)
             except ValueError:
                 if not self._nodes.closed.is_set():
                     raise
 
-    def _read(self) -> tuple[Leader | None, Position]:
-        listing = Listing(self._nodes, m.ListObjectsRequest(bucket=self.bucket, prefix=self._prefix, delimiter="/", with_bodies=True))
-        first = min((each for each in listing if is_contender(each.key, self._prefix)), key=lambda each: each.revision, default=None)
+    def _read(self, timeout: float | None = None) -> tuple[Leader | None, Position]:
+        request = m.ListObjectsRequest(bucket=self.bucket, prefix=self._prefix, delimiter="/", with_bodies=True)
+        listing = Listing(self._nodes, request, timeout, now() + self._nodes.seconds(timeout))
+        first = min((each for each in listing if is_contender(each, self._prefix)), key=lambda each: each.revision, default=None)
         if first is None:
             return None, listing.position
         return Leader(first.key, first.revision, first.body if isinstance(first.body, bytes) else None), listing.position

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
@@ -10,9 +11,10 @@ from typing import Any, Generic, TypeVar
 
 from google.protobuf.message import Message
 
+from ._clock import now, until
 from ._generated import metadata_pb2 as m
-from ._nodes import Nodes
-from .errors import MetadataError, Unavailable
+from ._nodes import Nodes, strong_level
+from .errors import MetadataError, Unauthenticated, Unavailable
 from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, body_of, time_of
 
 Item = TypeVar("Item")
@@ -24,26 +26,36 @@ Self = TypeVar("Self", bound="_Stream[Any, Any]")
 class _Stream(Iterator[Item], Generic[Item, Answer]):
     """One thread iterates. `close` may come from another, and ends the iteration."""
 
-    def __init__(self, nodes: Nodes, name: str, request: Message, answer: type[Answer]) -> None:
+    def __init__(
+        self, nodes: Nodes, name: str, request: Message, answer: type[Answer], timeout: float | None, deadline: float = math.inf
+    ) -> None:
+        """`timeout` limits each wait for the cluster, and `deadline` all of them."""
         self._nodes, self._name, self._answer = nodes, name, answer
+        self._timeout, self._deadline, self._strong_level = nodes.seconds(timeout), deadline, strong_level(request)
         self._is_closed = False
-        self._answers = nodes.stream(name, request, answer)
+        self._answers = nodes.stream(name, request, answer, until(self._next_deadline()))
 
-    def _next_answer(self) -> Answer | None:
+    def _next_deadline(self) -> float:
+        return min(self._deadline, now() + self._timeout)
+
+    def _next_answer(self, deadline: float) -> Answer | None:
         """None: the stream is over. Raises `MetadataError`."""
         try:
-            return None if self._is_closed else next(self._answers, None)
+            return None if self._is_closed else self._answers.read(deadline)
         except MetadataError as error:
             if self._is_closed:
                 return None
             if isinstance(error, Unavailable):
-                self._nodes.leave(self._answers.node)
+                self._nodes.members.leave(self._answers.node)
             raise
 
-    def _go_on(self, request: Message) -> None:
-        """Asks another node, after this one has failed."""
-        self._nodes.leave(self._answers.node)
-        self._answers = self._nodes.stream(self._name, request, self._answer)
+    def _go_on(self, request: Message, failure: MetadataError, deadline: float) -> None:
+        """Asks another node after this one has failed, or asks with new credentials."""
+        if now() >= deadline:
+            raise failure
+        if isinstance(failure, Unavailable):
+            self._nodes.members.leave(self._answers.node)
+        self._answers = self._nodes.stream(self._name, request, self._answer, until(deadline))
         if self._is_closed:
             self._answers.cancel()
 
@@ -58,9 +70,18 @@ class _Stream(Iterator[Item], Generic[Item, Answer]):
         self.close()
 
 
-class _Listing(_Stream[Item, Page]):
-    def __init__(self, nodes: Nodes, name: str, request: Message, answer: type[Page]) -> None:
-        super().__init__(nodes, name, request, answer)
+class _Read(_Stream[Item, Answer]):
+    @property
+    def consistency(self) -> str | None:
+        """As `ObjectInfo.consistency`. A weaker level than linearizable is known only when the iteration is over."""
+        return self._strong_level or self._answers.level
+
+
+class _Listing(_Read[Item, Page]):
+    def __init__(
+        self, nodes: Nodes, name: str, request: Message, answer: type[Page], timeout: float | None, deadline: float = math.inf
+    ) -> None:
+        super().__init__(nodes, name, request, answer, timeout, deadline)
         self._items: deque[Item] = deque()
         self._position: Position | None = None
         self.common_prefixes: list[str] = []
@@ -76,7 +97,7 @@ class _Listing(_Stream[Item, Page]):
     def __next__(self) -> Item:
         """Raises `Unavailable` if the node goes away: no other one can go on with its state. List again."""
         while not self._items:
-            page = self._next_answer()
+            page = self._next_answer(self._next_deadline())
             if page is None:
                 raise StopIteration
             self._items.extend(self._items_of(page))
@@ -92,8 +113,8 @@ class _Listing(_Stream[Item, Page]):
 class Listing(_Listing[ListedObject, m.ListObjectsResponse]):
     """The keys of a bucket in their order (by bytes), as they stand at one moment."""
 
-    def __init__(self, nodes: Nodes, request: m.ListObjectsRequest) -> None:
-        super().__init__(nodes, "ListObjects", request, m.ListObjectsResponse)
+    def __init__(self, nodes: Nodes, request: m.ListObjectsRequest, timeout: float | None = None, deadline: float = math.inf) -> None:
+        super().__init__(nodes, "ListObjects", request, m.ListObjectsResponse, timeout, deadline)
 
     def _items_of(self, page: m.ListObjectsResponse) -> Iterator[ListedObject]:
         for each in page.objects:
@@ -105,8 +126,8 @@ class Listing(_Listing[ListedObject, m.ListObjectsResponse]):
 class VersionListing(_Listing[ListedVersion, m.ListObjectVersionsResponse]):
     """The versions and delete markers of a bucket, by key and then the newest first, as they stand at one moment."""
 
-    def __init__(self, nodes: Nodes, request: m.ListObjectVersionsRequest) -> None:
-        super().__init__(nodes, "ListObjectVersions", request, m.ListObjectVersionsResponse)
+    def __init__(self, nodes: Nodes, request: m.ListObjectVersionsRequest, timeout: float | None = None) -> None:
+        super().__init__(nodes, "ListObjectVersions", request, m.ListObjectVersionsResponse, timeout)
 
     def _items_of(self, page: m.ListObjectVersionsResponse) -> Iterator[ListedVersion]:
         for each in page.versions:
@@ -115,47 +136,54 @@ class VersionListing(_Listing[ListedVersion, m.ListObjectVersionsResponse]):
                 each.revision)
 
 
-class Download(_Stream[bytes, m.DownloadObjectResponse]):
+class Download(_Read[bytes, m.DownloadObjectResponse]):
     """The bytes of a version, piece by piece. If the node goes away, they go on from another one."""
 
-    def __init__(self, nodes: Nodes, request: m.DownloadObjectRequest) -> None:
-        super().__init__(nodes, "DownloadObject", request, m.DownloadObjectResponse)
-        self._request = request
+    def __init__(self, nodes: Nodes, request: m.DownloadObjectRequest, timeout: float | None = None, deadline: float = math.inf) -> None:
+        super().__init__(nodes, "DownloadObject", request, m.DownloadObjectResponse, timeout, deadline)
+        self._request, self._was_resumed = request, False
         self.info = self._read_info()
         rest = self.info.size - request.offset
         self._end = request.offset + (min(request.length, rest) if request.length else rest)
         self._offset = request.offset
 
     def __next__(self) -> bytes:
+        deadline = self._next_deadline()
         while True:
             try:
-                answer = self._next_answer()
+                answer = self._next_answer(deadline)
                 if answer is not None:
                     self._offset += len(answer.data)
                     return answer.data
                 if self._offset < self._end and not self._is_closed:
                     raise Unavailable("The body has ended early.")
-            except Unavailable:
+            except (Unavailable, Unauthenticated) as error:
                 if self._offset < self._end:
-                    self._go_on_from_here()
+                    self._go_on_from_here(error, deadline)
                     continue
             raise StopIteration
+
+    @property
+    def consistency(self) -> str | None:
+        """As for a listing. The level of a node that took over says nothing about how fresh the version was."""
+        return self._strong_level if self._was_resumed else super().consistency
 
     def read(self) -> bytes:
         """All that is left, at once."""
         return b"".join(self)
 
     def _read_info(self) -> ObjectInfo:
-        answer = self._next_answer()
+        answer = self._next_answer(math.inf)
         return ObjectInfo._of(answer.object if answer else m.Object())
 
-    def _go_on_from_here(self) -> None:
+    def _go_on_from_here(self, failure: MetadataError, deadline: float) -> None:
         request = m.DownloadObjectRequest()
         request.CopyFrom(self._request)
         # A request names a version or a moment, not both.
         request.ClearField("as_of")
         request.version_id, request.offset, request.length = self.info.version_id, self._offset, self._end - self._offset
-        self._go_on(request)
+        self._was_resumed = True
+        self._go_on(request, failure, deadline)
         info = self._read_info()
         # Tags may change. What is said of the bytes does not, as long as they are the same.
         if (info.version_id, info.etag, info.size, info.modified) != (
@@ -171,10 +199,10 @@ class Watch(_Stream[Change, m.WatchResponse]):
     An iteration waits for the next change. It raises `Unavailable` if no node answers in time: iterate again to go on. It raises a
     `PositionLost` if changes are missing."""
 
-    def __init__(self, nodes: Nodes, request: m.WatchRequest) -> None:
+    def __init__(self, nodes: Nodes, request: m.WatchRequest, timeout: float | None = None) -> None:
         # A proxy built on gRPC ends a connection at the fourth ping since it last sent data.
         request.progress_interval_ms = int(min(nodes.failover_timeout * 2 / 3, 10) * 1000)
-        super().__init__(nodes, "Watch", request, m.WatchResponse)
+        super().__init__(nodes, "Watch", request, m.WatchResponse, timeout)
         self._request = request
         self._changes: deque[m.Change] = deque()
         self.position: Position | None = Position._of(request.after) if request.HasField("after") else None
@@ -183,21 +211,46 @@ class Watch(_Stream[Change, m.WatchResponse]):
 
     def __next__(self) -> Change:
         while not self._changes:
-            try:
-                self._read_answer()
-            except Unavailable:
-                self._go_on(self._request)
-            if self._is_closed:
+            if not self._read_on():
                 raise StopIteration
+        return self._take()
+
+    def transactions(self) -> Iterator[list[Change]]:
+        """Yields the changes of one transaction, or of one other write, at a time. After `Unavailable`, call it again to go on."""
+        self._nodes.require("transaction_ends", self._timeout)
+        return iter(self._next_transaction, [])
+
+    def _next_transaction(self) -> list[Change]:
+        changes = self._changes
+        while not changes or (self._is_mid_transaction and changes[0].position.index == self._request.after.index):
+            if not self._read_on():
+                return []
+        group = [self._take()]
+        while changes and changes[0].position.index == group[0].position.index:
+            group.append(self._take())
+        return group
+
+    def _read_on(self) -> bool:
+        """Returns False once the watch is closed."""
+        try:
+            self._read_answer()
+        except (Unavailable, Unauthenticated) as error:
+            if not self._is_closed:
+                self._go_on(self._request, error, self._next_deadline())
+        return not self._is_closed
+
+    def _take(self) -> Change:
         change = Change._of(self._changes.popleft())
         self.position = change.position if self._changes else Position._of(self._request.after)
         return change
 
     def _read_answer(self) -> None:
-        answer = self._next_answer()
+        answer = self._next_answer(math.inf)
         if answer is None:
             raise Unavailable("The node has ended the watch.")
         self._changes.extend(answer.changes)
+        self._is_mid_transaction = answer.mid_transaction
+        self._nodes.members.note_answer()
         # From here it goes on at another node.
         self._request.after.CopyFrom(answer.position)
         if not self._changes:

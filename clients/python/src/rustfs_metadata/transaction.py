@@ -72,6 +72,10 @@ class Transaction:
             tags=tag_messages(tags or {}))
         self._operations.append(m.Operation(check=check))
 
+    def check_empty(self, bucket: str, prefix: str) -> None:
+        """No object's key may start with the prefix at this point. Delete markers and unfinished uploads do not count."""
+        self._operations.append(m.Operation(check_empty=m.CheckEmpty(bucket=bucket, prefix=prefix)))
+
     def get_object(self, bucket: str, key: str) -> None:
         """Reads an object at this point. Its result is a `GetResult`, or None if there is no object. Reads may total 1 MiB."""
         self._operations.append(m.Operation(get=m.Get(bucket=bucket, key=key)))
@@ -101,7 +105,7 @@ class Transaction:
         self._operations.append(m.Operation(set_tags=tags_request(bucket, key, tags, version_id, if_match, if_revision)))
 
     def set_attributes(self, bucket: str, key: str, attributes: Attributes, *, etag: str = "", if_revision: int | None = None) -> None:
-        """Replaces the attributes of an object that has this ETag or revision. Not in a bucket whose versioning is enabled.
+        """Replaces the attributes of an object that has this ETag or revision. In a versioned bucket, that makes a new version.
 
         Bytes and tags stay, so `attributes` must have no tags. An access control list goes."""
         update = m.SetAttributes(bucket=bucket, key=key, etag=etag, attributes=attributes._message())
@@ -115,7 +119,10 @@ class Transaction:
     def __exit__(self, kind: type[BaseException] | None, value: BaseException | None, traceback: TracebackType | None) -> None:
         if kind is not None or not self._operations:
             return
-        answer = self._nodes.unary("Commit", m.CommitRequest(operations=self._operations), m.CommitResponse, self._timeout)
+        timeout = self._timeout
+        if any(each.HasField("check_empty") for each in self._operations):
+            timeout = self._nodes.require("check_empty", timeout)
+        answer = self._nodes.unary("Commit", m.CommitRequest(operations=self._operations), m.CommitResponse, timeout)
         self.applied_index = answer.applied_index
         for result in answer.results:
             self.revisions.append(result.revision)

@@ -106,7 +106,17 @@ class Eventual:
         return m.ReadOptions(consistency=m.ReadOptions.EVENTUAL, min_index=self.min_index)
 
 
-Consistency = Linearizable | BoundedStaleness | Eventual
+@dataclass(frozen=True)
+class Configured:
+    """What the node's setting `read_consistency` says."""
+
+    min_index: int = 0
+
+    def _message(self) -> m.ReadOptions:
+        return m.ReadOptions(consistency=m.ReadOptions.CONFIGURED, min_index=self.min_index)
+
+
+Consistency = Linearizable | BoundedStaleness | Eventual | Configured
 
 
 class WriteConsistency(enum.Enum):
@@ -116,6 +126,8 @@ class WriteConsistency(enum.Enum):
     """When it is durable on a quorum, and applied."""
     EVENTUAL = 1
     """When it is durable on the leader, which may lose it. `modified` and `applied_index` say nothing of it then."""
+    CONFIGURED = 2
+    """What the node's setting `write_consistency` says. Like an eventual write, it is not retried after a lost response."""
 
 
 class Versioning(enum.Enum):
@@ -130,10 +142,12 @@ class Bucket:
     created: datetime
     owner: str
     versioning: Versioning
+    consistency: str | None = field(default=None, compare=False)
+    """As `ObjectInfo.consistency`."""
 
     @classmethod
-    def _of(cls, message: m.Bucket) -> Bucket:
-        return cls(message.name, time_of(message.created_ms), message.owner, Versioning(int(message.versioning)))
+    def _of(cls, message: m.Bucket, level: str | None = None) -> Bucket:
+        return cls(message.name, time_of(message.created_ms), message.owner, Versioning(int(message.versioning)), level)
 
 
 @dataclass(frozen=True)
@@ -171,7 +185,7 @@ class ExternalBody:
     """Whatever that store needs: 1 byte to 64 KiB."""
     size: int
     etag: str
-    """32 hexadecimal digits in lower case, perhaps with `-N` for N parts."""
+    """32 or 64 hexadecimal digits in lower case, perhaps with `-N` for N parts."""
 
     def _message(self) -> m.ExternalBody:
         return m.ExternalBody(description=self.description, size=self.size, etag=self.etag)
@@ -208,12 +222,14 @@ class ObjectInfo:
     """Grows with every change to the object, and never repeats."""
     lease: int = 0
     """The id of the lease that the object is attached to, or 0."""
+    consistency: str | None = field(default=None, compare=False)
+    """The level that the read got: `linearizable`, `bounded=MILLISECONDS` or `eventual`. None if the node did not say."""
 
     @classmethod
-    def _of(cls, message: m.Object) -> ObjectInfo:
+    def _of(cls, message: m.Object, level: str | None = None) -> ObjectInfo:
         return cls(
             message.bucket, message.key, message.version_id, message.etag, message.size, time_of(message.modified_ms), message.owner,
-            Attributes._of(message.attributes), message.is_external, message.revision, message.lease)
+            Attributes._of(message.attributes), message.is_external, message.revision, message.lease, level)
 
 
 @dataclass(frozen=True)
@@ -247,8 +263,8 @@ class GetResult:
         return Object(self.info, self.body).data
 
     @classmethod
-    def _of(cls, message: m.GetObjectResponse) -> GetResult:
-        return cls(ObjectInfo._of(message.object), body_of(message, message.object.size, message.object.etag))
+    def _of(cls, message: m.GetObjectResponse, level: str | None = "linearizable") -> GetResult:
+        return cls(ObjectInfo._of(message.object, level), body_of(message, message.object.size, message.object.etag))
 
 
 @dataclass(frozen=True)
@@ -323,10 +339,12 @@ class PutResult:
     applied_index: int
     revision: int = 0
     """0 if the write is eventual."""
+    consistency: str | None = field(default=None, compare=False)
+    """The level that the write got: `strong` or `eventual`. None if the node did not say."""
 
     @classmethod
-    def _of(cls, message: m.PutObjectResponse | m.RenameObjectResponse) -> PutResult:
-        return cls(message.version_id, message.etag, time_of(message.modified_ms), message.applied_index, message.revision)
+    def _of(cls, message: m.PutObjectResponse | m.RenameObjectResponse, level: str | None = "strong") -> PutResult:
+        return cls(message.version_id, message.etag, time_of(message.modified_ms), message.applied_index, message.revision, level)
 
 
 @dataclass(frozen=True)
@@ -337,10 +355,12 @@ class DeleteResult:
     applied_index: int
     revision: int = 0
     """The revision of the deletion itself. 0 if nothing changed, or if the write is eventual."""
+    consistency: str | None = field(default=None, compare=False)
+    """As `PutResult.consistency`."""
 
     @classmethod
-    def _of(cls, message: m.DeleteObjectResponse) -> DeleteResult:
-        return cls(message.version_id, message.is_delete_marker, message.applied_index, message.revision)
+    def _of(cls, message: m.DeleteObjectResponse, level: str | None = "strong") -> DeleteResult:
+        return cls(message.version_id, message.is_delete_marker, message.applied_index, message.revision, level)
 
 
 class TagsResult(int):
@@ -404,7 +424,9 @@ class Change:
     """Who did it: the id of a user or a session, or an account's canonical id."""
     revision: int = 0
     body: Body | None = None
-    """With `with_bodies`: as in a listing. Also None if the version has changed since, in which case a later change follows."""
+    """With `with_bodies`: as in a listing. Also None if the version has changed since, in which case a later change follows.
+
+    With `kinds`, which may hide that change, it is present as long as the version has this ETag and size."""
     lease_ended: bool = False
     """The object was deleted because its lease ended."""
 

@@ -1,0 +1,294 @@
+"""The connections and calls to one node."""
+
+from __future__ import annotations
+
+import math
+import re
+import threading
+import weakref
+from collections.abc import Callable, Iterator
+from typing import Any, Generic, TypeVar
+
+import grpc
+from google.protobuf.message import Message
+
+from ._clock import Alarms, now, until
+from ._generated import metadata_pb2 as m
+from .credentials import Headers, Keys
+from .errors import MetadataError, OutcomeUnknown, Unauthenticated, Unavailable, error_of
+
+Result = TypeVar("Result")
+Answer = TypeVar("Answer", bound=Message)
+
+# A node allows 100 calls per connection, and further ones wait.
+_WATCH_COUNT_MAX_PER_CONNECTION = 90
+# Leaving a node fails a call that cannot be repeated elsewhere, so such a call waits this many failover timeouts.
+_PATIENCE = 5
+_SILENT = "The node stopped answering."
+_LATE = "The node did not answer in time."
+# gRPC reconnects silently, so a learned node is asked for its cluster again after this time.
+_TRUST_SECONDS = 1.0
+
+
+def _channel(endpoint: str, credentials: grpc.ChannelCredentials | None, connect_seconds: float, silence_seconds: float) -> grpc.Channel:
+    options = [
+        # A node that is merely slow still answers pings. They go on while a stream only receives.
+        ("grpc.keepalive_time_ms", int(silence_seconds * 1000 / 3)),
+        ("grpc.keepalive_timeout_ms", int(silence_seconds * 1000 / 2)),
+        ("grpc.http2.ping_timeout_ms", int(silence_seconds * 1000 / 2)),
+        ("grpc.http2.max_pings_without_data", 0),
+        # The least is also how long one attempt to connect may take.
+        ("grpc.initial_reconnect_backoff_ms", 100),
+        ("grpc.min_reconnect_backoff_ms", int(connect_seconds * 1000)),
+        ("grpc.max_reconnect_backoff_ms", int(min(connect_seconds, 3) * 1000)),
+        # A page of changes may have more than the usual 4 MiB.
+        ("grpc.max_receive_message_length", 64 << 20),
+        ("grpc.use_local_subchannel_pool", 1),
+    ]
+    return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
+
+
+class _Progress:
+    """When a transfer's node last showed a sign of life, and until when another node could take over."""
+
+    def __init__(self, repeatable_seconds: float = math.inf) -> None:
+        self.heard, self.repeatable_until = now(), now() + repeatable_seconds
+        # Since when an upload has waited for the node, rather than for its source.
+        self.waiting_since = now()
+
+    def feed(self, messages: Iterator[Message]) -> Iterator[Message]:
+        for message in messages:
+            self.waiting_since = now()
+            yield self.note(message)
+            self.waiting_since = math.inf
+        self.waiting_since = now()
+
+    def note(self, message: Result) -> Result:
+        self.heard = now()
+        return message
+
+
+class Node:
+    """The connections to one node, each opened when it is first used. All calls raise `MetadataError`."""
+
+    def __init__(
+        self, endpoint: str, credentials: grpc.ChannelCredentials | None, keys: Keys, alarms: Alarms, failover_timeout: float
+    ) -> None:
+        self.endpoint, self.alarms, self._keys, self._failover_timeout = endpoint, alarms, keys, failover_timeout
+        # Set if the endpoint was learned: the cluster that it must belong to.
+        self.cluster_id = ""
+        self._trusted_until = 0.0
+        connect_seconds = failover_timeout * 2 / 3
+        self._channel = _channel(endpoint, credentials, connect_seconds, failover_timeout)
+        # For writes without a request id. Pings give up after five sixths of the time.
+        self._patient = _channel(endpoint, credentials, connect_seconds, failover_timeout * _PATIENCE * 6 / 5)
+        # A connection has a limited number of calls. Watches must not use up those that a release or a keep-alive needs.
+        self._connect: Callable[[], grpc.Channel] = lambda: _channel(endpoint, credentials, connect_seconds, failover_timeout)
+        self._watches: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
+        self._lock = threading.Lock()
+        self._is_closed = False
+        # On a slow link, a ping waits behind the data. Transfers get patient pings, and `_supervise` notices a frozen node for them.
+        self._transfers = _channel(endpoint, credentials, connect_seconds, max(60, failover_timeout))
+
+    def features(self, deadline: float = math.inf) -> m.GetFeaturesResponse:
+        """A node that takes longer than a failover to answer this is not worth waiting for."""
+        deadline = min(deadline, now() + self._failover_timeout)
+        self._keys.refresh(deadline)
+        return self.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, until(deadline), True)
+
+    def prepare(self, deadline: float) -> None:
+        """Comes before each call. Raises `Unavailable` if a learned address does not prove to be in the cluster."""
+        self._keys.refresh(deadline)
+        if not self.cluster_id or now() < self._trusted_until:
+            return
+        try:
+            found = self.features(deadline).cluster_id
+        except (Unavailable, Unauthenticated):
+            raise
+        except MetadataError:
+            found = ""
+        if found != self.cluster_id:
+            raise Unavailable(f"{self.endpoint} no longer belongs to this cluster.", status=grpc.StatusCode.UNAVAILABLE)
+        self._trusted_until = now() + _TRUST_SECONDS
+
+    def distrust(self) -> None:
+        self._trusted_until = 0.0
+
+    def unary(self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()) -> Answer:
+        """`headers`: a request id and the credentials that it belongs to."""
+        return self.unary_with_level(name, request, answer, timeout, is_read, headers)[0]
+
+    def unary_with_level(
+        self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()
+    ) -> tuple[Answer, str | None]:
+        channel = self._channel if is_read or headers else self._patient
+        method: Any = channel.unary_unary(_path(name), _serialize, answer.FromString)
+        try:
+            response, call = method.with_call(request, timeout=timeout, metadata=headers or self._keys.headers)
+        except grpc.RpcError as error:
+            raise error_of(error, is_read=is_read) from None
+        return response, _level(call)
+
+    def upload(
+        self, name: str, requests: Iterator[Message], answer: type[Answer], headers: Headers, repeatable_seconds: float,
+        patience: float, deadline: float,
+    ) -> Answer:
+        """`patience`: how long the node may take to accept the next piece, or to answer."""
+        method: Any = self._transfers.stream_unary(_path(name), _serialize, answer.FromString)
+        progress = _Progress(repeatable_seconds)
+        call = method.future(progress.feed(requests), metadata=headers or self._keys.headers)
+        try:
+            self._supervise(call, progress)
+            while rest := until(min(deadline, min(progress.waiting_since, now()) + patience)):
+                try:
+                    return call.result(rest)  # type: ignore[no-any-return]
+                except grpc.FutureTimeoutError:
+                    continue
+            raise OutcomeUnknown(_LATE, status=grpc.StatusCode.DEADLINE_EXCEEDED)
+        except grpc.FutureCancelledError:
+            raise OutcomeUnknown(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None
+        except grpc.RpcError as error:
+            raise error_of(error) from None
+        finally:
+            call.cancel()
+
+    def stream(self, name: str, request: Message, answer: type[Answer], timeout: float) -> Answers[Answer]:
+        """Returns when the first answer is there."""
+
+        def start(channel: Any) -> Any:
+            return channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._keys.headers)
+
+        if isinstance(request, m.WatchRequest):
+            with self._lock:
+                channel = self._watch_channel()
+                call = start(channel)
+                self._watches[channel].add(call)
+            # A node that is cut off from its cluster may answer pings, but stops reporting progress.
+            return Answers(self, call, timeout, patience=request.progress_interval_ms / 1000 + self._failover_timeout)
+        call, progress = start(self._transfers), _Progress()
+        self._supervise(call, progress)
+        answers: Answers[Answer] = Answers(self, call, timeout, progress)
+        if name != "DownloadObject":
+            progress.repeatable_until = 0  # No other node can continue a listing.
+        return answers
+
+    def _watch_channel(self) -> grpc.Channel:
+        if self._is_closed:
+            raise ValueError("The client is closed.")
+        for channel, calls in self._watches.items():
+            if sum(not call.done() for call in calls) < _WATCH_COUNT_MAX_PER_CONNECTION:
+                return channel
+        channel = self._connect()
+        self._watches[channel] = weakref.WeakSet()
+        return channel
+
+    def keep_alive(self, requests: Iterator[m.KeepAliveRequest], timeout: float | None = None) -> Any:
+        """Returns gRPC's call, without waiting for the node."""
+        method: Any = self._channel.stream_stream(_path("KeepAlive"), _serialize, m.KeepAliveResponse.FromString)
+        return method(requests, timeout=timeout, metadata=self._keys.headers)
+
+    def _supervise(self, call: Any, progress: _Progress) -> None:
+        """Cancels a transfer that has stalled, if the node also stops answering on the other connection."""
+        # gRPC cancels a forgotten call when it is collected, so this must not keep it.
+        ended, reference = threading.Event(), weakref.ref(call)
+
+        def run() -> None:
+            is_silent = False
+            while not ended.wait(self._failover_timeout / 3) and reference() is not None:
+                if not (is_silent := self._is_silent(is_silent)):
+                    progress.heard = now()
+                elif now() - progress.heard >= self._failover_timeout * (0.5 if now() < progress.repeatable_until else _PATIENCE):
+                    if (transfer := reference()) is not None:
+                        transfer.cancel()
+                    return
+
+        if call.add_callback(ended.set):
+            threading.Thread(target=run, name="rustfs-transfer", daemon=True).start()
+
+    def is_serving(self) -> bool:
+        try:
+            return self._health() == b"\x08\x01"  # status: SERVING
+        except grpc.RpcError as error:
+            return error.code() is grpc.StatusCode.UNIMPLEMENTED
+
+    def _health(self) -> bytes:
+        check: Any = self._channel.unary_unary("/grpc.health.v1.Health/Check")
+        return bytes(check(b"", timeout=self._failover_timeout / 2))
+
+    def _is_silent(self, was_silent: bool) -> bool:
+        try:
+            self._health()
+        except grpc.RpcError as error:
+            if was_silent and error.code() is grpc.StatusCode.UNAVAILABLE:
+                return True  # The connection was dropped, and has not come back.
+            # Other failures do not count: a node that shuts down refuses new calls, but finishes its transfers.
+            is_late = re.search("timeout|timed out", error.details() or "", re.IGNORECASE) is not None
+            return is_late or error.code() is grpc.StatusCode.DEADLINE_EXCEEDED
+        except ValueError:
+            return True  # The client was closed.
+        return False
+
+    def close(self) -> None:
+        with self._lock:
+            self._is_closed = True
+        for channel in (self._channel, self._patient, self._transfers, *self._watches):
+            channel.close()
+
+
+def _path(name: str) -> str:
+    return f"/rustfs.metadata.v1.Metadata/{name}"
+
+
+def _level(call: Any) -> str | None:
+    return next((value for key, value in call.trailing_metadata() or () if key == "x-rustfs-consistency"), None)
+
+
+def _serialize(message: Message) -> bytes:
+    return message.SerializeToString()
+
+
+class Answers(Iterator[Answer], Generic[Answer]):
+    """What a node answers to one call. Raises `MetadataError`."""
+
+    def __init__(
+        self, node: Node, call: Any, timeout: float = math.inf, progress: _Progress | None = None, patience: float = math.inf
+    ) -> None:
+        """Waits `timeout` for the first answer. Each later one may take `patience`."""
+        self.node = node
+        self.level: str | None = None
+        self._call, self._progress, self._patience = call, progress or _Progress(), patience
+        self._is_late = False
+        self._first: Answer | None = self._read(now() + timeout)
+
+    def __next__(self) -> Answer:
+        if (answer := self.read()) is None:
+            raise StopIteration
+        return answer
+
+    def read(self, deadline: float = math.inf) -> Answer | None:
+        first, self._first = self._first, None
+        return first or self._read(min(deadline, now() + self._patience))
+
+    def _read(self, deadline: float) -> Answer | None:
+        if deadline < math.inf:
+            self.node.alarms.set(self._give_up, deadline)
+        try:
+            answer: Answer | None = self._progress.note(next(self._call, None))
+        except grpc.RpcError as error:
+            if self._is_late:
+                raise Unavailable(_LATE, status=grpc.StatusCode.DEADLINE_EXCEEDED) from None
+            if self._call.cancelled():
+                raise Unavailable(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None
+            raise error_of(error, is_read=True) from None
+        finally:
+            self.node.alarms.clear(self._give_up)
+        if answer is None:
+            self.level = _level(self._call)
+        return answer
+
+    def _give_up(self) -> None:
+        self._is_late = True
+        self.cancel()
+
+    def cancel(self) -> None:
+        self._call.cancel()
