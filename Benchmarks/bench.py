@@ -303,7 +303,7 @@ class Bench:
             "etcd": rates.versus_etcd, "programs": programs.programs, "feed": programs.feed, "batches": rates.batches, "alone": rates.alone, "failover": faults.failover,
             "lag": faults.lag, "late": faults.late, "large": bodies.throughput, "large-memory": bodies.memory,
             "large-beside": bodies.beside, "watching": operations.watching, "transfers": operations.transfers,
-            "locks": programs.locks, "leases": programs.leases, "lease-end": programs.lease_end,
+            "locks": programs.locks, "idle-locks": programs.idle_locks, "leases": programs.leases, "lease-end": programs.lease_end,
             "expiry": controls.expiry, "encryption": controls.encryption, "deleted": Deleted(self).listing,
             "backup": backup.beside, "timeline": lambda: timeline(self.directory),
         }

@@ -2,15 +2,16 @@
 
 import statistics
 
-from cluster_rates import Ours, Rates, Theirs, grpc_command, measured
+from cluster_rates import BUCKET, Ours, Rates, Theirs, grpc_command, measured
 from clusters import wait_until
-from figures import run_load, say
+from figures import ROOT, run_load, say
 
 WATCHERS = 100
 # Of the writes that the cluster can take.
 LOAD = 0.4
 PAST_CHANGES = 200_000
 CONTENDERS = 16
+IDLE_LOCKS = 1000
 LEASES = 10_000
 
 
@@ -84,6 +85,18 @@ class Programs(Rates):
         for side in ("cluster", "etcd"):
             add(f"{what}: {side}", self.median(side, what, rate), "handovers/s")
             add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms")
+
+    def idle_locks(self):
+        what, add = f"{IDLE_LOCKS} idle locks in a Python client", self.bench.figures.add
+        say(f"== {what}, each with a lease of its own")
+        with OursForPrograms(self.directory) as side:
+            # Debian's Python, which has Debian's gRPC.
+            found = run_load([
+                "env", f"PYTHONPATH={ROOT}/clients/python/src", "/usr/bin/python3", "-B", f"{ROOT}/Benchmarks/idle_locks.py", BUCKET,
+                str(IDLE_LOCKS), str(4 * self.bench.seconds), *(f"127.0.0.1:{port}" for port in side.cluster.grpc_ports)])
+        add(f"{what}: most Python threads", found["threads"], "threads", 10)
+        add(f"{what}: CPU", 100 * found["load"], "% of a core")
+        add(f"{what}: until a deleted entry is noticed", found["notice_seconds"], "s")
 
     def leases(self):
         say(f"== Puts by 64 clients beside {LEASES} leases of 10 seconds, which 100 holders renew")

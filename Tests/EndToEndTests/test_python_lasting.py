@@ -1,0 +1,276 @@
+"""What the Python client needs to run for months: many locks, outages, new keys, new members and timeouts."""
+
+import contextlib
+import datetime
+import threading
+import types
+
+import grpc
+import pytest
+import test_python_coordination as shared
+from support.clients import make_client, make_user
+from support.cluster import wait_until
+from support.rpc import messages as m
+from support.server import USERS
+from test_python_client import connect
+from test_python_coordination import entries, lose, refuse
+
+# isort: split
+import rustfs_metadata as r
+from rustfs_metadata import _members, _node
+
+client, pool, relay = shared.client, shared.pool, shared.relay
+
+
+def stall(context):
+    ended = threading.Event()
+    if context.add_callback(ended.set):
+        ended.wait(60)
+    lose(context)
+
+
+class Scripted:
+    """A node that answers each method with the given messages. The default for GetFeatures is that of cluster version 13."""
+
+    def __init__(self, pool, **answers):
+        self.calls, self.is_down = [], False
+        self.answers = {"GetFeatures": [m.GetFeaturesResponse(coordination=True)], "GetBucket": [m.GetBucketResponse()], **answers}
+        self.server = grpc.server(pool, [self])
+        self.grpc_address = f"127.0.0.1:{self.server.add_insecure_port('127.0.0.1:0')}"
+        self.server.start()
+
+    def belong(self, cluster, members):
+        named = [m.Member(node_id=id(each), endpoint=each.grpc_address) for each in members]
+        self.answers["GetFeatures"] = [m.GetFeaturesResponse(coordination=True, cluster_id=cluster, members=named, node_id=id(self))]
+
+    def service(self, details):
+        name = details.method.rpartition("/")[2]
+        self.calls.append(name)
+
+        def answer(_, context):
+            if self.is_down:
+                refuse(context)
+            yield from (each.SerializeToString() for each in self.answers[name])
+
+        return grpc.stream_stream_rpc_method_handler(answer) if name in self.answers else None
+
+
+@pytest.fixture
+def scripted(pool, monkeypatch):
+    monkeypatch.setattr(_members, "_PAUSE_SECONDS", 0.02)
+    with contextlib.ExitStack() as stack:
+
+        def make(**answers):
+            node = Scripted(pool, **answers)
+            stack.callback(node.server.stop, None)
+            return node
+
+        yield make
+
+
+def test_an_entry_without_a_lease_holds_nothing_and_is_kept(server, client, bucket, pool):
+    early, late = "l/" + "a" * 32, "l/" + "b" * 32
+    client.put_object(bucket, early, b"copy")
+    assert client.election(bucket, "l").leader() is None
+    lock = client.lock(bucket, "l")
+    assert lock.acquire(False)
+    with connect(server, keys=make_user(server, bucket, {"Action": "s3:*"})) as other:
+        assert not other.lock(bucket, "l").acquire(False)
+    # From now on, the client hears of entries from its watch, which does not show leases.
+    for blocking in (False, True):
+        lock.release()
+        client.put_object(bucket, late, b"copy")
+        assert pool.submit(lock.acquire, blocking).result(20)
+    assert [each.key for each in entries(client, bucket, 3)] == [early, late, lock.key]
+
+
+def test_a_standby_waits_through_an_outage(relay, client, bucket, pool):
+    with connect(relay, timeout=0.5) as second:
+        second.supports_coordination(timeout=20)
+        with client.lock(bucket, "l", ttl=600):
+            standby = pool.submit(second.election(bucket, "l", ttl=600).campaign)
+            waiting = entries(client, bucket, 2)[1]
+            relay.before.update(GrantLease=[stall], PutObject=[lambda _: None, stall])
+            client.revoke_lease(waiting.lease)
+            wait_until(lambda: standby.done() or not relay.before["PutObject"], 20, "failed attempts to join again")
+        assert standby.result(20)
+    with connect(relay, timeout=0.1) as stranger, pytest.raises(r.Unavailable):
+        relay.before["GetFeatures"] = [refuse] * 100
+        pool.submit(stranger.lock(bucket, "l").acquire).result(20)
+
+
+def test_held_locks_share_their_threads_and_notice_a_loss(client, bucket):
+    earlier, lease = set(threading.enumerate()), client.lease(600)
+    locks = [client.lock(bucket, f"shard-{number}", lease=lease) for number in range(105)]
+    assert all(lock.acquire(False) for lock in locks)
+    client.set_object_tags(bucket, locks[-1].key, {"a": "b"})
+    assert locks[-1].wait_lost(20)
+    wait_until(lambda: len(set(threading.enumerate()) - earlier) < 10, 10, "few threads")
+    with client.transaction() as t:
+        for lock in locks[1:]:
+            t.delete_object(bucket, lock.key)
+    assert all(lock.wait_lost(20) for lock in locks[1:]) and locks[0].is_held
+
+
+def test_watches_leases_and_locks_outlive_their_keys(server, client, bucket):
+    iam, keys = make_client(server, "root", "iam"), [make_user(server, bucket, {"Action": "s3:*"})]
+    with contextlib.ExitStack() as stack:
+        # None gets the new keys through another's call.
+        a, b, c = (stack.enter_context(r.Client([server.grpc_address], credentials=lambda: r.Credentials(*keys[-1]))) for _ in range(3))
+        watch, lock, lease = a.watch(bucket, prefixes="k"), b.lock(bucket, "l", ttl=600), c.lease(6)
+        lock.acquire()
+        new = iam.create_access_key(UserName=bucket)["AccessKey"]
+        keys.append((new["AccessKeyId"], new["SecretAccessKey"]))
+        iam.delete_access_key(UserName=bucket, AccessKeyId=keys[0][0])
+        expires = lease._expires
+        client.put_object(bucket, "k", b"")
+        assert next(watch).key == "k"
+        wait_until(lambda: lease.is_lost or lease._expires > expires, 20, "a renewal")
+        assert lock.is_held and not lease.is_lost
+        lock.release()
+        iam.delete_access_key(UserName=bucket, AccessKeyId=keys[1][0])
+        with pytest.raises(r.Unauthenticated):
+            next(watch)
+
+
+def test_new_credentials_come_early_but_not_into_a_retry(server, relay, bucket):
+    soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
+    given = [r.Credentials(*USERS["root"], expires=soon), r.Credentials(*USERS["bob"])]
+    with r.Client([relay.grpc_address], credentials=lambda: given.pop(0)) as client:
+
+        def expire(context):
+            client._nodes.keys._due -= 3600
+            client._nodes.keys._expires -= 3600
+            lose(context)
+
+        relay.after["PutObject"] = [expire]
+        assert client.put_object(bucket, "k", b"", if_absent=True).revision and not given
+        with pytest.raises(r.PermissionDenied):
+            client.get_object(bucket, "k")
+    given = [r.Credentials("unknown", "hidden")]
+    assert "hidden" not in repr(given)
+    with r.Client([server.grpc_address], credentials=given.pop) as client, pytest.raises(r.Unavailable):
+        client.get_bucket(bucket, timeout=0.2)
+
+
+def test_calls_to_a_stalled_node_end_at_their_timeout(relay, client, bucket, pool):
+    large = bytes(200_000)
+    client.put_object(bucket, "k", large)
+    for name in ("ListObjects", "ListObjectVersions", "Watch", "UploadObject"):
+        relay.before[name] = [stall] * 10
+    with connect(relay, timeout=600) as slow:
+        relay.after["DownloadObject"] = [lambda _: None] + [stall] * 10
+        for call in [
+            pool.submit(*each, timeout=0.3) for each in (
+                (slow.list_objects, bucket), (slow.list_object_versions, bucket), (slow.watch, bucket), (slow.get_object, bucket, "k"),
+                (slow.put_object, bucket, "k", large), (slow.upload_object, bucket, "k", iter([large])),
+                (slow.election(bucket, "l").leader,))
+        ]:
+            assert isinstance(call.exception(20), (r.Unavailable, r.OutcomeUnknown))
+        assert slow.get_bucket(bucket, timeout=float("inf")).name == bucket
+
+
+def test_a_watch_leaves_a_node_that_reports_no_progress(server, relay, client, bucket, pool):
+    relay.after["Watch"] = [lambda _: None, stall]
+    with connect(relay, server, failover_timeout=0.6) as astray:
+        watch = astray.watch(bucket)
+        client.put_object(bucket, "k", b"")
+        assert pool.submit(next, watch).result(20).key == "k"
+
+
+def test_only_members_of_the_same_cluster_are_used(scripted, monkeypatch):
+    monkeypatch.setattr(_node, "_TRUST_SECONDS", 0)
+    given, stranger, hidden, member = nodes = [scripted() for _ in range(4)]
+    for node in nodes:
+        node.belong("theirs" if node is stranger else "ours", nodes)
+    hidden.is_down = True
+    with connect(given) as client:
+        client.get_bucket("b")
+        wait_until(lambda: client.endpoints == [given.grpc_address, member.grpc_address], 20, "the member is learned")
+        given.is_down = True
+        client.get_bucket("b")
+        member.belong("theirs", nodes)
+        with pytest.raises(r.Unavailable):
+            client.get_bucket("b", timeout=0.3)
+    assert [node.calls.count("GetBucket") for node in nodes[1:]] == [0, 0, 1]
+
+
+def test_a_proxy_is_bypassed_only_on_request_and_while_it_is_down(scripted):
+    proxy, member = scripted(), scripted()
+    for node in (proxy, member):
+        node.belong("ours", [member])
+    with connect(proxy) as client:
+        client.get_bucket("b")
+        wait_until(lambda: proxy.calls.count("GetFeatures") > 1, 20, "a finished survey")
+    assert member.calls == []
+    with connect(proxy, discover=True) as client:
+        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 20, "the member is learned")
+        proxy.is_down = True
+        client.get_bucket("b")
+        proxy.calls, proxy.is_down = [], False
+        wait_until(lambda: client.get_bucket("b") and "GetBucket" in proxy.calls, 20, "the return to the proxy")
+
+
+def test_a_client_outlives_the_only_node_that_it_was_given(own_cluster):
+    cluster = own_cluster().start()
+    leader = cluster.wait_for_leader()
+    given = next(node for node in cluster.nodes if node is not leader)
+    with connect(types.SimpleNamespace(grpc_address=f"localhost:{given.grpc_port}")) as client:
+        client.create_bucket("app")
+        assert client.put_object("app", "k", b"", write=r.WriteConsistency.EVENTUAL).consistency == "eventual"
+        with client.lock("app", "l", ttl=600), client.watch("app", prefixes="news") as watch:
+            wait_until(lambda: {node.grpc_address for node in cluster.nodes if node is not given} <= set(client.endpoints), 40, "members")
+            given.kill()
+            client.put_object("app", "news", b"")
+            assert next(watch).key == "news"
+
+
+def test_end_keys_empty_prefixes_and_whole_transactions(client, bucket):
+    watch = client.watch(bucket, kinds=[r.ChangeKind.OBJECT_CREATED], with_bodies=True)
+    with client.transaction() as t:
+        t.check_empty(bucket, "d/")
+        for number in range(10, 30):
+            t.put_object(bucket, f"d/{number}", bytes(120_000))
+        t.set_object_tags(bucket, "d/10", {"a": "b"})
+    with pytest.raises(r.PreconditionFailed), client.transaction() as t:
+        t.check_empty(bucket, "d/")
+    assert [len(change.body) for change in next(watch.transactions())] == [120_000] * 20
+    for listing in (client.list_objects, client.list_object_versions):
+        assert [each.key for each in listing(bucket, end_before="d/12")] == ["d/10", "d/11"]
+
+
+def test_an_outage_does_not_split_a_transaction(scripted):
+    def message(*places, is_open):
+        changes = [m.Change(key=f"{index}.{offset}", position={"index": index, "offset": offset}) for index, offset in places]
+        return m.WatchResponse(changes=changes, position=changes[-1].position, mid_transaction=is_open)
+
+    node = scripted(GetFeatures=[m.GetFeaturesResponse(transaction_ends=True)], Watch=[message((1, 0), (2, 0), is_open=True)])
+    with connect(node) as client, client.watch("b") as watch:
+        assert [change.key for change in next(watch.transactions())] == ["1.0"]
+        node.answers["Watch"] = [message((2, 1), (3, 0), is_open=False)]
+        assert watch.position.index == 1 and [change.key for change in next(watch.transactions())] == ["2.0", "2.1"]
+
+
+def test_answers_say_their_level(client, bucket):
+    put = client.put_object(bucket, "k", bytes(200_000))
+    assert client.put_object(bucket, "c", b"", if_absent=True, write=r.WriteConsistency.EVENTUAL).consistency == put.consistency == "strong"
+    assert client.delete_object(bucket, "c", write=r.WriteConsistency.CONFIGURED).consistency == "strong"
+    for read, level in (
+        (r.Linearizable(), "linearizable"), (r.Configured(), "linearizable"), (r.Eventual(), "eventual"),
+        (r.BoundedStaleness(5000), "bounded=5000"),
+    ):
+        list(listing := client.list_objects(bucket, read=read))
+        answers = listing, client.head_object(bucket, "k", read=read), client.get_object(bucket, "k", read=read).info
+        assert [each.consistency for each in (*answers, client.get_bucket(bucket, read=read))] == [level] * 4
+
+
+def test_an_older_cluster_is_not_asked_for_what_it_would_ignore(scripted):
+    old = scripted(Watch=[m.WatchResponse()])
+    with connect(old) as client:
+        for call in (lambda: client.list_objects("b", end_before="k"), client.watch("b").transactions):
+            with pytest.raises(r.Unsupported, match="cluster version 14"):
+                call()
+        with pytest.raises(r.Unsupported, match="check_empty"), client.transaction() as t:
+            t.check_empty("b", "d/")
+        assert client.get_bucket("b", read=r.Eventual()).consistency is None
+    assert set(old.calls) == {"GetFeatures", "Watch", "GetBucket"}
