@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import threading
 import time
@@ -35,7 +36,9 @@ class Alarms:
             self._times[action] = due
             if not (self._thread and self._thread.is_alive()):
                 self._thread = threading.Thread(target=self._run, name="rustfs-alarms", daemon=True)
-                self._thread.start()
+                # No thread can start while the interpreter exits, and calls must still work then.
+                with contextlib.suppress(RuntimeError):
+                    self._thread.start()
             elif due < self._wakes:
                 self._changed.notify()
 
