@@ -1,0 +1,106 @@
+//! What the client knows about the cluster, and which node it uses. Nothing here does I/O.
+
+use std::sync::Arc;
+
+use crate::{proto, Error, ErrorKind, Result};
+
+/// Something that earlier releases refuse or silently ignore.
+#[derive(Clone, Copy)]
+pub(crate) struct Feature {
+    name: &'static str,
+    is_in: fn(&proto::GetFeaturesResponse) -> bool,
+}
+
+impl Feature {
+    pub const COORDINATION: Self = Self { name: "revisions and request ids", is_in: |features| features.coordination };
+    pub const END_BEFORE: Self = Self { name: "end_before", is_in: |features| features.end_before };
+    pub const CHECK_EMPTY: Self = Self { name: "check_empty", is_in: |features| features.check_empty };
+    pub const TRANSACTION_ENDS: Self = Self { name: "next_transaction", is_in: |features| features.transaction_ends };
+
+    pub fn missing(self) -> Error {
+        Error::new(ErrorKind::Unsupported, format!("the cluster does not support {} yet; upgrade all of its nodes", self.name))
+    }
+}
+
+pub(crate) struct Nodes {
+    /// The configured endpoints, and then the learned ones.
+    endpoints: Vec<Arc<str>>,
+    configured_count: usize,
+    current: usize,
+    /// The current node has named our cluster since the client moved to it.
+    is_confirmed: bool,
+    features: proto::GetFeaturesResponse,
+    learns_members: bool,
+    uses_tls: bool,
+}
+
+impl Nodes {
+    pub fn new(endpoints: Vec<String>, learns_members: bool, uses_tls: bool) -> Result<Self> {
+        if endpoints.is_empty() {
+            return Err(Error::invalid("at least one endpoint is required"));
+        }
+        if let Some(endpoint) = endpoints.iter().find(|endpoint| !is_endpoint(endpoint)) {
+            return Err(Error::invalid(format!("the endpoint {endpoint:?} is not of the form host:port")));
+        }
+        Ok(Self {
+            configured_count: endpoints.len(),
+            endpoints: endpoints.into_iter().map(Arc::from).collect(),
+            current: 0,
+            is_confirmed: false,
+            features: Default::default(),
+            learns_members,
+            uses_tls,
+        })
+    }
+
+    pub fn endpoints(&self) -> &[Arc<str>] {
+        &self.endpoints
+    }
+
+    pub fn learns_members(&self) -> bool {
+        self.learns_members
+    }
+
+    /// The node to call, and whether it is known to belong to the cluster. A learned address may have been reused.
+    pub fn current(&self) -> (Arc<str>, bool) {
+        (self.endpoints[self.current].clone(), self.current < self.configured_count || self.is_confirmed)
+    }
+
+    /// Moves on, unless another call has done so already.
+    pub fn leave(&mut self, endpoint: &str) {
+        if &*self.endpoints[self.current] == endpoint {
+            self.current = (self.current + 1) % self.endpoints.len();
+            self.is_confirmed = false;
+        }
+    }
+
+    pub fn has(&self, feature: Feature) -> bool {
+        (feature.is_in)(&self.features)
+    }
+
+    /// Takes in a node's answer to `GetFeatures`. Only a configured node can say which cluster is ours.
+    pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
+        if features.cluster_id != self.features.cluster_id && !self.endpoints[..self.configured_count].contains(source) {
+            self.leave(source);
+            return Err(Error::new(ErrorKind::Unavailable, format!("{source} belongs to another cluster")));
+        }
+        let current = self.endpoints[self.current].clone();
+        self.is_confirmed = current == *source || self.is_confirmed && features.cluster_id == self.features.cluster_id;
+        self.endpoints.truncate(self.configured_count);
+        for member in features.members.iter().filter(|member| self.learns_members && member.tls == self.uses_tls) {
+            let endpoint = Arc::from(&*member.endpoint);
+            if is_endpoint(&endpoint) && !self.endpoints.contains(&endpoint) {
+                self.endpoints.push(endpoint);
+            }
+        }
+        if self.endpoints.get(self.current) != Some(&current) {
+            self.current = self.endpoints.iter().position(|endpoint| *endpoint == current).unwrap_or(0);
+        }
+        self.features = features;
+        Ok(())
+    }
+}
+
+fn is_endpoint(text: &str) -> bool {
+    !text.contains('@') && text.parse::<http::uri::Authority>().is_ok_and(|parsed| !parsed.host().is_empty() && parsed.port().is_some())
+}
