@@ -305,7 +305,7 @@ class Bench:
             "large-beside": bodies.beside, "watching": operations.watching, "transfers": operations.transfers,
             "locks": programs.locks, "idle-locks": programs.idle_locks, "leases": programs.leases, "lease-end": programs.lease_end,
             "expiry": controls.expiry, "encryption": controls.encryption, "deleted": Deleted(self).listing,
-            "backup": backup.beside, "timeline": lambda: timeline(self.directory),
+            "rust": programs.rust, "backup": backup.beside, "timeline": lambda: timeline(self.directory),
         }
         # It measures nothing, and asks for privileges.
         for name in self.options.cluster_parts or [name for name in parts if name != "timeline"]:

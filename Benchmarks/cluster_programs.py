@@ -1,11 +1,13 @@
 """What programs get of a cluster by gRPC, beside etcd: writes, transactions, the change feed, locks and leases."""
 
+import os
 import statistics
 
 from cluster_rates import BUCKET, Ours, Rates, Theirs, grpc_command, measured
 from clusters import wait_until
 from figures import ROOT, run_load, say
 
+RUST_LOAD = ROOT / os.environ.get("CARGO_TARGET_DIR", ".build/cargo") / "release" / "examples" / "put_load"
 WATCHERS = 100
 # Of the writes that the cluster can take.
 LOAD = 0.4
@@ -32,6 +34,12 @@ class OursForPrograms(Ours):
 
     put = Theirs.put
 
+    def put_from_rust(self, clients, seconds):
+        """The same load as `put`, over as many connections."""
+        go = self.put(clients, seconds)
+        prefix, size, endpoints, connections = (go[go.index(flag) + 1] for flag in ("-prefix", "-size", "-endpoints", "-connections"))
+        return [str(RUST_LOAD), BUCKET, prefix, str(clients), size, str(seconds), *endpoints.split(",") * int(connections)]
+
 
 class Programs(Rates):
     def turns(self):
@@ -55,6 +63,25 @@ class Programs(Rates):
                 add(f"{what}: {side}", self.median(side, what, rate), "requests/s")
                 add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms")
                 add(f"{what}: {side}, CPU of each member", self.median(side, what, "cpu_us"), "µs/request")
+
+    def rust(self):
+        say("== Puts by 64 clients: the Rust client against the Go load generator")
+        add, rate, ratios = self.bench.figures.add, "requests_per_second", []
+        for number in range(self.bench.rounds):
+            with OursForPrograms(self.directory) as side:
+                commands, sums = {"Rust": side.put_from_rust, "Go": side.put}, {"Rust": 0, "Go": 0}
+                # A store slows down as it fills, so each has an early and a late turn.
+                for name in ("Rust", "Go", "Go", "Rust") if number % 2 else ("Go", "Rust", "Rust", "Go"):
+                    figures = measured(side, commands[name](64, self.bench.seconds))
+                    self.found.setdefault((name, "put"), []).append(figures)
+                    sums[name] += figures[rate]
+                    say(f"   {name}: {figures[rate]:.0f}/s")
+                ratios.append(sums["Rust"] / sums["Go"])
+        add("Rust client: puts/s, of the Go load generator's", statistics.median(ratios), "ratio", 0.9, at_least=True)
+        for name in ("Rust", "Go"):
+            add(f"Puts from {name}", self.median(name, "put", rate), "requests/s")
+            add(f"Puts from {name}: p99", self.median(name, "put", "p99_us") / 1000, "ms")
+            add(f"Puts from {name}: CPU of each member", self.median(name, "put", "cpu_us"), "µs/request")
 
     def feed(self):
         say(f"== Change feed: {WATCHERS} watchers, and one that reads the past")
