@@ -8,6 +8,11 @@ public enum ReadConsistency: Sendable, Hashable {
     case boundedStaleness(milliseconds: UInt64)
     /// The read sees this node's state, however old it is. It needs no quorum and never waits for one.
     case eventual
+
+    /// The same as ``boundedStaleness(milliseconds:)``, named after the server's `max_staleness_ms`.
+    public static func boundedStaleness(maxStalenessMilliseconds: UInt64) -> ReadConsistency {
+        .boundedStaleness(milliseconds: maxStalenessMilliseconds)
+    }
 }
 
 /// A condition that an object must meet for a write to succeed. It is checked atomically with the write, so two writes that

@@ -188,6 +188,9 @@ extension ReplicatedMetadataEngine {
     }
 }
 
+/// A ``MetadataEngine`` with membership, leadership and status.
+public typealias ReplicationEngine = ReplicatedMetadataEngine
+
 extension NodeID {
     init(checking id: UInt64) throws(MetadataError) {
         guard id > 0 else { throw MetadataError(.invalidArgument, "0 is not a valid node id") }
