@@ -19,7 +19,7 @@ from google.protobuf.unknown_fields import UnknownFieldSet
 from key_space import KeySpace, LimitExceeded
 from rustfs_metadata import Client, MetadataError, OutcomeUnknown, Unavailable, Versioning
 
-MESSAGES = grpc.protos("etcd_subset.proto")  # type: ignore[attr-defined]
+MESSAGES = grpc.protos("etcd_subset.proto")
 # For callers without a deadline. It outlasts an election by far.
 TIMEOUT_SECONDS = 30
 THREADS = 32

@@ -62,7 +62,8 @@ class Filer:
             page = self.ask("GET", folder + "/", params={"limit": 70, "lastFileName": last}, headers={"Accept": "application/json"}).json()
             for entry in page["Entries"] or []:
                 path = entry["FullPath"]
-                assert last < (last := path.rpartition("/")[2])
+                previous, last = last, path.rpartition("/")[2]
+                assert previous < last
                 yield from self.walk(path) if entry["Mode"] & DIRECTORY_MODE else [path]
             if not page["ShouldDisplayLoadMore"]:
                 return
