@@ -50,6 +50,14 @@ def test_the_feed_tells_a_copy_from_the_write_that_needed_it(switch, own_server)
     assert [change["actor"] for change in changes if "key" in change] == ["(read-through)", "rustfsadmin"]
 
 
+def test_a_listing_with_metadata_asks_the_source(source, switch, own_server):
+    s3 = switch("described", [])
+    source.s3.put_object(Bucket="described", Key="there", Metadata={"colour": "red"}, Tagging="team=a")
+    s3.put_object(Bucket="described", Key="here", Metadata={"colour": "blue"})
+    body = raw(own_server, "GET", "/described?list-type=2&metadata=true").body.decode()
+    assert re.findall("<(?:Key|X-Amz-Meta-Colour|UserTags)>([^<]*)", body) == ["here", "blue", "there", "red", "team=a"]
+
+
 def test_notes_offer_no_way_around_a_quota(source, switch, own_server):
     s3 = switch("noted", [(key, b"old") for key in ("denied", "replaced", "there")])
     own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])

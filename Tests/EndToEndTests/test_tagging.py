@@ -92,7 +92,7 @@ def test_tags_that_cannot_be(s3, bucket, tags):
 
 def test_documents_that_are_none(server, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Body=b"x")
-    for body in (b"", b"<Tagging/>", b"<x/>", b"<Tagging><TagSet><Tag><Key>a</Key></Tag></TagSet></Tagging>", b"garbage"):
+    for body in (b"", b"<Tagging>a</Tagging>", b"<x/>", b"<Tagging><TagSet><Tag><Key>a</Key></Tag></TagSet></Tagging>", b"garbage"):
         for path in (f"/{bucket}/k?tagging", f"/{bucket}?tagging"):
             reply = raw(server, "PUT", path, body=body)
             assert (reply.status, reply.code) == (400, "MalformedXML")

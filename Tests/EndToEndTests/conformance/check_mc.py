@@ -161,6 +161,41 @@ def test_tag(mc, s3, bucket):
         assert b"two words" not in mc.run("tag", "list", target).stdout
 
 
+def test_find_by_tags_and_metadata(mc, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="plain")
+    s3.put_object(Bucket=bucket, Key=ODD, Metadata={"main-colour": "red"}, Tagging="team=a%20b", ContentType="a/b")
+    for search in (["--tags", "team=a b"], ["--metadata", "main-colour=red"], ["--versions", "--metadata", "content-type=a/b"]):
+        assert [entry["key"] for entry in mc("find", f"here/{bucket}", *search)] == [f"here/{bucket}/{ODD}"]
+
+
+def test_mirror_preserves_metadata_and_copies_once(mc, s3, bucket, tmp_path):
+    (tmp_path / "file").write_bytes(b"1")
+    described = {"Metadata": {"colour": "red"}, "CacheControl": "no-cache", "ContentType": "a/b", "ContentLanguage": "en"}
+    s3.put_object(Bucket=bucket, Key="from/k", Body=b"1", Expires="2100-01-01", **described)
+    mc("alias", "set", "again", mc.server.s3_url, *USERS["root"])
+    bucket_source = f"here/{bucket}/from"
+    for pair in ((tmp_path, f"here/{bucket}/up"), (bucket_source, f"here/{bucket}/copied"), (bucket_source, f"again/{bucket}/sent")):
+        assert [mc("mirror", "--preserve", *pair)[-1]["total"] for _ in range(2)] == [1, 0], pair
+    for key in ("copied/k", "sent/k"):
+        head = s3.head_object(Bucket=bucket, Key=key)
+        assert {name: head[name] for name in described} == described
+
+
+def test_zip_and_purge_are_refused_but_a_bucket_is_removed_by_force(mc):
+    mc("mb", "here/forced")
+    mc("pipe", "here/forced/a.zip")
+    assert "x-minio-extract" in mc.refusal("ls", "--zip", "here/forced/a.zip/")
+    assert "x-minio-force-delete" in mc.refusal("rm", "--purge", "--force", "here/forced/a.zip")
+    mc("rb", "--force", "here/forced")
+    assert "forced/" not in [entry["key"] for entry in mc("ls", "here")]
+
+
+def test_cors(mc, bucket):
+    rule = b"<CORSRule><AllowedOrigin>*</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>"
+    mc("cors", "set", f"here/{bucket}", "-", data=b"<CORSConfiguration>%b</CORSConfiguration>" % rule)
+    assert mc("cors", "get", f"here/{bucket}")[0]["cors"]["CORSRules"][0]["AllowedMethod"] == ["GET"]
+
+
 def test_anonymous(mc, server, s3, bucket):
     def statuses(key):
         url = f"{server.s3_url}/{bucket}/{key}"

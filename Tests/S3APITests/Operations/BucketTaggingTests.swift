@@ -35,7 +35,7 @@ struct BucketTaggingTests {
             let error = try await service.refusal(.PUT, "/bucket?tagging", body: ObjectTaggingTests.document(tags))
             #expect(error?.code == "InvalidTag")
         }
-        #expect(try await service.refusal(.PUT, "/bucket?tagging", body: "<Tagging/>")?.code == "MalformedXML")
+        #expect(try await service.refusal(.PUT, "/bucket?tagging", body: "<Tagging>a</Tagging>")?.code == "MalformedXML")
         #expect(try await service.refusal(.PUT, "/bucket?tagging")?.code == "MalformedXML")
         #expect(try await service.send(.GET, "/bucket?tagging").text.contains("<Key>59語"))
     }

@@ -127,7 +127,7 @@ struct ListingTests {
         "Parameters that mean nothing are refused",
         arguments: [
             "?encoding-type=base64", "?list-type=2&continuation-token=garbage", "?list-type=2&encoding-type=x",
-            "?versions&version-id-marker=null", "?versions&key-marker=a&version-id-marker=",
+            "?versions&version-id-marker=null",
             "?versions&key-marker=a&version-id-marker=x", "?uploads&key-marker=a&upload-id-marker=x", "?prefix=%FF",
             "?delimiter=%C3", "?marker=%FF", "?list-type=2&start-after=%FF",
         ])

@@ -159,7 +159,7 @@ struct ObjectTaggingTests {
     @Test(
         "A document that is none is refused",
         arguments: [
-            "", "<Tagging/>", "<Other><TagSet/></Other>", "<Tagging><TagSet/><TagSet/></Tagging>", "<TagSet/>",
+            "", "<Tagging>a</Tagging>", "<Other><TagSet/></Other>", "<Tagging><TagSet/><TagSet/></Tagging>", "<TagSet/>",
             "<Tagging><TagSet><Tag/></TagSet></Tagging>", "<Tagging><TagSet><Tag><Key>a</Key></Tag></TagSet></Tagging>",
             "<Tagging><TagSet><Tag><Value>a</Value></Tag></TagSet></Tagging>", "<Tagging><TagSet>",
             "<Tagging><TagSet><Label><Key>a</Key><Value/></Label></TagSet></Tagging>",

@@ -155,6 +155,7 @@ def resource_tags(t: Noisy, method: str) -> Load:
 
 @row("s3:ListObjects", heavy=True, bucket=stock.long_keys, target="")
 @row("s3:ListObjectsV2", heavy=True, bucket=stock.long_keys, target="?list-type=2&fetch-owner=true")
+@row("s3:ListObjectsV2+metadata", heavy=True, bucket=stock.long_keys, target="?list-type=2&metadata=true")
 @row("s3:ListObjectsV2+markers", bucket=stock.markers, target="?list-type=2&delimiter=/")
 @row("s3:ListObjectVersions", heavy=True, bucket=stock.long_keys, target="?versions")
 @row("s3:ListMultipartUploads", heavy=True, bucket=stock.long_keys, target="?uploads")
