@@ -221,6 +221,8 @@ final class Healing: SimulationPart {
             throw InvariantViolation(
                 .leaderStaysInOffice, "node \(leader.number) led term \(term ?? .zero) and lost it while \(circumstance)")
         }
+        // Its clients have waited for part of the time, and have been refused since.
+        if cutOff?.process?.replica.local.isCutOff == true { return }
         if let cutOff, !clients.workload.calls.isEmpty,
             clients.workload.calls.values.allSatisfy({ $0.node.node == cutOff.number })
         {
