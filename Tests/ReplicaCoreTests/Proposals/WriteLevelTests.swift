@@ -1,6 +1,7 @@
 import Raft
 import ReplicaCore
-import SimulationKit
+import MetadataState
+import ReplicaTestKit
 import Testing
 
 @Suite("Writes that wait for more than a majority, or for less")
