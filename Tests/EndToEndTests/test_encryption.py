@@ -17,6 +17,7 @@ from support import backups, bodies
 from support.clients import REGION, error_of, make_client, raw
 from support.cluster import Cluster
 from support.keyring import encryption_section
+from support.rpc import Store
 from support.server import USERS
 from test_access import denied, put_policy, statement
 from test_forms import send, signed
@@ -84,6 +85,17 @@ def read(s3, bucket, key, kind, **options):
 
 def configure(s3, bucket, rule):
     s3.put_bucket_encryption(Bucket=bucket, ServerSideEncryptionConfiguration={"Rules": [rule]})
+
+
+@each_kind
+def test_a_version_with_new_attributes_stays_encrypted(node, s3, bucket, kind):
+    store = Store(node.grpc_address)
+    store.SetBucketVersioning(bucket=bucket, versioning="ENABLED")
+    for body in (b"small", DATA[: 3 * BLOCK]):
+        old = s3.put_object(Bucket=bucket, Key="k", Body=body, **WRITING[kind])
+        store.Commit(operations=[{"set_attributes": {"bucket": bucket, "key": "k", "etag": old["ETag"].strip('"')}}])
+        s3.delete_object(Bucket=bucket, Key="k", VersionId=old["VersionId"])
+        assert read(s3, bucket, "k", kind) == body
 
 
 @each_kind

@@ -5,6 +5,7 @@ import os
 
 import pytest
 import test_revisions
+from support.cluster import wait_until
 from support.rpc import Store, failure, messages
 from test_grpc_access import TAGS, denied
 from test_iam import allow
@@ -131,10 +132,10 @@ def test_a_watch_shows_where_transactions_end(store, bucket):
     assert keys == large and within
 
 
-@pytest.mark.parametrize("size, encryption", [(5, {}), (200_000, {}), (200_000, {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32})])
-def test_new_attributes_make_a_version_with_the_same_body(store, s3, bucket, target, size, encryption):
+@pytest.mark.parametrize("size", [5, 200_000])
+def test_new_attributes_make_a_version_with_the_same_body(store, s3, bucket, target, size):
     store.SetBucketVersioning(bucket=bucket, versioning="ENABLED")
-    body, named = os.urandom(size), {"Bucket": bucket, "Key": "k", **encryption}
+    body, named = os.urandom(size), {"Bucket": bucket, "Key": "k"}
     old = s3.put_object(**named, Body=body, ContentType="c/d", Tagging="scan=clean")
     assert refusal(store, retype(target, "0" * 32)) == (*FAILED, 0)
     new = store.Commit(operations=retype(target, old["ETag"].strip('"'))).results[0]
@@ -219,3 +220,31 @@ def test_parts_have_long_etags(store, target):
     assert failure(lambda: store.CompleteMultipartUpload(upload=upload, parts=[{"number": 1, "etag": LONG[:32]}]))[1] == "InvalidPart"
     assert store.CompleteMultipartUpload(upload=upload, parts=[part]).etag == hashlib.md5(bytes.fromhex(LONG)).hexdigest() + "-1"
     assert store.GetObject(**target).external_parts[0].etag == LONG
+
+
+def test_a_cluster_accepts_them_once_all_members_are_upgraded(own_cluster):
+    cluster, target = own_cluster(2), {"bucket": "mixed", "key": "k"}
+    node, older = cluster.nodes
+    older.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "13"}
+    cluster.start()
+    store = Store(node.grpc_address)
+    features = store.GetFeatures()
+    assert features.coordination and not features.check_empty
+    store.CreateBucket(bucket="mixed")
+    update = retype(target, store.PutObject(object=target).etag)
+    store.Commit(operations=update)
+    store.SetBucketVersioning(bucket="mixed", versioning="ENABLED")
+    put = [{"put": {"object": target, "external": {"description": b"far", "etag": LONG}}}]
+    newer = [update, empty("mixed", "d/") + puts("mixed", ["d/1"]), put, [{"delete": {**target, "conditions": {"if_match": [LONG]}}}]]
+    assert {refusal(store, operations)[0] for operations in newer} == {"UNAVAILABLE"}
+
+    assert older.stop() == 0
+    older.environment = {}
+    older.start()
+    cluster.wait_until_ready()
+    wait_until(lambda: all(each.status()["version"] >= 14 for each in cluster.nodes), 60, node.log)
+    assert store.GetFeatures().check_empty
+    for operations in newer:
+        store.Commit(operations=operations)
+    assert {Store(each.grpc_address).Commit(operations=put).results[0].put.etag for each in cluster.nodes} == {LONG}
+    cluster.wait_until_equal()
