@@ -107,7 +107,7 @@ impl Change {
 #[derive(Debug)]
 pub struct Watch {
     client: Client,
-    pages: mpsc::Receiver<Result<proto::WatchResponse>>,
+    pages: mpsc::Receiver<Result<Option<proto::WatchResponse>>>,
     changes: VecDeque<Change>,
     /// Of the last change that the caller has got.
     delivered: Position,
@@ -193,7 +193,9 @@ impl Watch {
 
     async fn receive(&mut self) -> Result<()> {
         let page = self.pages.recv().await.ok_or_else(|| Error::new(ErrorKind::Other, "the watch's runtime has shut down"))??;
-        self.append(page);
+        if let Some(page) = page {
+            self.append(page);
+        }
         Ok(())
     }
 
@@ -211,12 +213,14 @@ struct Feed {
 }
 
 impl Feed {
-    async fn run(mut self, pages: mpsc::Sender<Result<proto::WatchResponse>>) {
+    async fn run(mut self, pages: mpsc::Sender<Result<Option<proto::WatchResponse>>>) {
         while let Ok(slot) = pages.reserve().await {
             match self.next().await {
-                Ok(page) => slot.send(Ok(page)),
+                Ok(page) => slot.send(Ok(Some(page))),
                 Err(error) if matches!(error.kind(), ErrorKind::Unavailable | ErrorKind::Unauthenticated) => {
                     slot.send(Err(error));
+                    // This fills the channel until the caller asks again, so that no outdated error waits for it.
+                    let _ = pages.send(Ok(None)).await;
                     sleep(PAUSE).await;
                 }
                 Err(error) => {

@@ -1,0 +1,155 @@
+"""Runs the Rust client's tests (clients/rust/tests), and provides the servers and faults that they ask for."""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+
+import boto3
+import pytest
+
+from support.certificates import Certificate
+from support.cluster import Cluster
+from support.server import ROOT, USERS, Server, write_configuration
+
+CRATE = ROOT / "clients" / "rust"
+TESTS = [
+    f"{file.stem}::{name}"
+    for file in sorted(CRATE.glob("tests/servers/*.rs"))
+    for name in re.findall(r"#\[(?:tokio::)?test\b.*\]\n(?:async )?fn (\w+)", file.read_text())
+]
+
+
+def build(name, *arguments):
+    """Returns the path of the program."""
+    command = [ROOT / "script" / "cargo", "build", "--message-format=json-render-diagnostics", *arguments]
+    messages = map(json.loads, subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout.splitlines())
+    return next(each["executable"] for each in messages if each.get("executable") and each["target"]["name"] == name)
+
+
+class Driver:
+    """A Rust test prints `> METHOD ARGUMENT…`, and reads the words that the method returns."""
+
+    def __init__(self, directory, cleanup):
+        self.directory, self.cleanup = directory, cleanup
+        self.single, self.three = self._start("single"), None
+
+    def _start(self, name, extra=""):
+        server = Server(self.directory / name, write_configuration(self.directory / f"{name}.yaml", extra))
+        self.cleanup.callback(server.kill)
+        server.start()
+        return server
+
+    def _aws(self, service):
+        access_key, secret_key = USERS["root"]
+        return boto3.client(
+            service, "us-east-1", endpoint_url=self.single.s3_url, aws_access_key_id=access_key, aws_secret_access_key=secret_key)
+
+    def _node(self, endpoint):
+        return next(node for node in self.three.nodes if node.grpc_address == endpoint)
+
+    def server(self):
+        return [self.single.grpc_address]
+
+    def tls(self):
+        authority = Certificate(self.directory, "authority")
+        own = authority.issue()
+        server = self._start("tls", f"tls:\n  certificate_file: {own.file}\n  private_key_file: {own.key_file}\n")
+        return [server.grpc_address, authority.file, Certificate(self.directory, "stranger").file]
+
+    def create_key(self):
+        iam = self._aws("iam")
+        iam.create_user(UserName="app")
+        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}
+        iam.put_user_policy(UserName="app", PolicyName="all", PolicyDocument=json.dumps(policy))
+        key = iam.create_access_key(UserName="app")["AccessKey"]
+        return [key["AccessKeyId"], key["SecretAccessKey"]]
+
+    def delete_key(self, key):
+        self._aws("iam").delete_access_key(UserName="app", AccessKeyId=key)
+
+    def create_session(self):
+        session = self._aws("sts").get_session_token()["Credentials"]
+        return [session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]]
+
+    def cluster(self):
+        """Undoes the faults of earlier tests. The leader comes first."""
+        if self.three is None:
+            self.three = Cluster(self.directory / "cluster", proxied=True)
+            self.cleanup.callback(self.three.close)
+            self.three.start()
+        self.three.proxy.apply()
+        for node in self.three.nodes:
+            if node.process:
+                node.process.send_signal(signal.SIGCONT)
+            else:
+                node.start()
+        self.three.wait_until_ready()
+        self.three.wait_until_equal()
+        leader = self.three.wait_for_leader()
+        return [node.grpc_address for node in sorted(self.three.nodes, key=lambda node: node is not leader)]
+
+    def kill(self, endpoint):
+        self._node(endpoint).kill()
+
+    def freeze(self, endpoint):
+        process = self._node(endpoint).process
+        process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+
+    def cut(self, endpoint):
+        number = self._node(endpoint).number
+        links = [link for node in self.three.nodes for link in ((number, node.number), (node.number, number))]
+        self.three.proxy.apply([{"from": source, "to": target, "hold": True} for source, target in links])
+
+
+@pytest.fixture(scope="module")
+def driver(session_directory):
+    directory = session_directory / "rust-client"
+    directory.mkdir()
+    with contextlib.ExitStack() as cleanup:
+        yield Driver(directory, cleanup)
+
+
+@pytest.fixture(scope="module")
+def program():
+    path = build("servers", "--tests")
+    assert sorted(re.findall(r"(\S+): test", subprocess.check_output([path, "--list"], text=True))) == sorted(TESTS)
+    return path
+
+
+@pytest.mark.parametrize("name", TESTS)
+def test_the_crate(program, driver, name):
+    with subprocess.Popen(
+        ["timeout", "120", program, "--exact", "--nocapture", name], env={**os.environ, "RUSTFS_TEST_DRIVER": "1"}, text=True,
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    ) as test:
+        output = ""
+        for line in test.stdout:
+            output += line
+            if line.startswith("> "):
+                method, *arguments = line.split()[1:]
+                print(*getattr(driver, method)(*arguments) or (), file=test.stdin, flush=True)
+    # A panic in a background task does not fail a Rust test.
+    assert test.returncode == 0 and "panicked" not in output, output
+
+
+def test_the_readme_with_a_git_dependency(driver, tmp_path, monkeypatch):
+    """The repository holds only the crate's folder, so the build can use nothing else from the checkout."""
+    repository, project = tmp_path / "repository", tmp_path / "project"
+    shutil.copytree(CRATE, repository / "clients" / "rust", ignore=shutil.ignore_patterns("target"))
+    for command in (["init"], ["add", "."], ["-c", "user.name=Test", "-c", "user.email=test@example.com", "commit", "-m", "Add the crate"]):
+        subprocess.run(["git", *command], cwd=repository, check=True, capture_output=True)
+    readme = (CRATE / "README.md").read_text()
+    dependencies, code = (re.search(rf"```{language}\S*\n(.*?)```", readme, re.DOTALL)[1] for language in ("toml", "rust"))
+    (project / "src").mkdir(parents=True)
+    package = '[package]\nname = "tour"\nedition = "2021"\n'
+    (project / "Cargo.toml").write_text(package + dependencies.replace("REPOSITORY", repository.as_uri()))
+    assert "127.0.0.1:9200" in code
+    (project / "src" / "main.rs").write_text(code.replace("127.0.0.1:9200", driver.single.grpc_address))
+    monkeypatch.setenv("CARGO_HOME", str(tmp_path / "cargo"))
+    output = subprocess.check_output([build("tour", "--manifest-path", project / "Cargo.toml")], text=True, timeout=120)
+    assert output.splitlines() == re.findall(r"println!.*; // (.*)", code)

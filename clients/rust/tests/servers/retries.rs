@@ -1,0 +1,164 @@
+//! Faults at chosen moments, made by a transport that wraps the real one.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::Arc;
+
+use rustfs_metadata_client::transport::{Call, Http2, Received, Transport};
+
+use crate::*;
+
+/// Sees the method and each part of its response. It may change the part, and returns whether the connection breaks instead.
+type Fault = Arc<dyn Fn(&str, &mut Received) -> bool + Send + Sync>;
+
+struct Faulty(Http2, Fault);
+struct FaultyCall(Box<dyn Call>, Fault, String);
+
+#[async_trait]
+impl Transport for Faulty {
+    async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
+        Ok(Box::new(FaultyCall(self.0.open(endpoint, path, headers).await?, self.1.clone(), path.rsplit('/').next().unwrap().into())))
+    }
+}
+
+#[async_trait]
+impl Call for FaultyCall {
+    async fn send(&mut self, message: Bytes, is_last: bool) -> io::Result<()> {
+        self.0.send(message, is_last).await
+    }
+
+    async fn receive(&mut self) -> io::Result<Received> {
+        let mut part = self.0.receive().await?;
+        if self.1(&self.2, &mut part) {
+            return Err(io::ErrorKind::ConnectionReset.into());
+        }
+        Ok(part)
+    }
+}
+
+fn faulty(builder: Builder, fault: impl Fn(&str, &mut Received) -> bool + Send + Sync + 'static) -> Client {
+    builder.transport(Faulty(Http2::new(60 * SECOND), Arc::new(fault)), false).build().unwrap()
+}
+
+/// A client that loses the part with this index among the responses to a method.
+fn losing(healthy: &Client, method: &'static str, index: usize) -> Client {
+    let count = AtomicUsize::new(0);
+    faulty(Client::builder(healthy.endpoints(), root()), move |name, _| name == method && count.fetch_add(1, SeqCst) == index)
+}
+
+#[tokio::test]
+async fn a_write_whose_answer_is_lost_takes_effect_once() -> Result<()> {
+    let healthy = Client::builder(ask("cluster").await, root()).build()?;
+    healthy.create_bucket("once").await?;
+    for (method, body) in [("PutObject", "small".into()), ("UploadObject", streamed(pattern(1 << 20)))] {
+        let put = losing(&healthy, method, 0).put_object("once", method, body, when(Condition::Absent)).await?;
+        assert_eq!(healthy.get_object("once", method, default()).await?.info.revision, put.revision);
+    }
+    losing(&healthy, "Commit", 0).commit(Transaction::new().put("once", "k", "", when(Condition::Absent))).await?;
+    let refused = losing(&healthy, "PutObject", 0).put_object("once", "k", "".into(), when(Condition::Absent)).await;
+    assert_eq!(kind(refused), ErrorKind::PreconditionFailed);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_write_that_cannot_be_repeated_stays_in_doubt() -> Result<()> {
+    let healthy = with_bucket("doubt").await?;
+    let eventual = PutOptions { consistency: WriteConsistency::Eventual, ..default() };
+    for (method, body) in [("PutObject", "".into()), ("UploadObject", streamed(pattern(5 << 20)))] {
+        assert_eq!(kind(losing(&healthy, method, 0).put_object("doubt", method, body, eventual.clone()).await), ErrorKind::OutcomeUnknown);
+    }
+    assert_eq!(keys(&healthy, "doubt").await?.len(), 2);
+    Ok(())
+}
+
+#[tokio::test]
+async fn only_a_write_that_is_not_in_doubt_changes_its_credentials() -> Result<()> {
+    let healthy = with_bucket("caller").await?;
+    let wrong = Credentials::new("rustfsadmin", "wrong");
+    let (credentials, provider) = tokio::sync::watch::channel(wrong.clone());
+    let client = faulty(Client::builder(healthy.endpoints(), provider).learn_members(false), move |method, _| {
+        let previous = credentials.send_replace(if method == "PutObject" { wrong.clone() } else { root() });
+        method == "PutObject" && previous == root()
+    });
+    let put = client.put_object("caller", "k", "".into(), when(Condition::Absent)).await?;
+    assert_eq!(healthy.get_object("caller", "k", default()).await?.info.revision, put.revision);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_download_resumes_only_with_the_same_body() -> Result<()> {
+    let healthy = with_bucket("resumed").await?;
+    for is_versioned in [false, true] {
+        healthy.put_object("resumed", "k", pattern(6 << 20).into(), default()).await?;
+        let mut reader = losing(&healthy, "DownloadObject", 4).get_object_reader("resumed", "k", default()).await?;
+        healthy.put_object("resumed", "k", vec![0; 6 << 20].into(), default()).await?;
+        if is_versioned {
+            assert!(read_all(reader).await == pattern(6 << 20));
+        } else {
+            assert!(reader.read_to_end(&mut Vec::new()).await.unwrap_err().to_string().contains("replaced"));
+            assert!(reader.read(&mut [0]).await.is_err());
+            healthy.enable_versioning("resumed").await?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_lease_whose_renewals_go_unanswered_is_lost() -> Result<()> {
+    let client = faulty(Client::builder(ask("server").await, root()), |method, _| method == "KeepAlive");
+    match client.with_timeout(5 * SECOND).grant_lease(SECOND).await {
+        Ok(lease) => {
+            lease.lost().await;
+            assert!(!lease.is_held());
+            lease.revoke().await?;
+        }
+        // A slow grant needs a renewal at once.
+        Err(error) => assert_eq!(error.kind(), ErrorKind::Unavailable),
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_field_that_an_older_cluster_would_ignore_is_not_sent() -> Result<()> {
+    let client = faulty(Client::builder(ask("server").await, root()), |method, part| {
+        if let ("GetFeatures", Received::Message(features)) = (method, part) {
+            *features = Bytes::from_static(b"\x08\x01"); // Only `coordination`.
+        }
+        false
+    });
+    client.create_bucket("older").await?;
+    let mut watch = client.watch("older", default()).await?;
+    let (listing, changes) =
+        tokio::join!(client.list_objects("older", ListOptions { end_before: "m".into(), ..default() }), watch.next_transaction());
+    assert_eq!([kind(listing), kind(changes)], [ErrorKind::Unsupported; 2]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_learned_address_of_another_cluster_gets_no_write() -> Result<()> {
+    /// Once the flag is set, the configured node is down, and the addresses of the others lead to the stranger.
+    struct Reused(Http2, [String; 2], Arc<AtomicBool>);
+
+    #[async_trait]
+    impl Transport for Reused {
+        async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
+            let [configured, stranger] = &self.1;
+            match self.2.load(SeqCst) {
+                false => self.0.open(configured, path, headers).await,
+                true if endpoint == configured => Err(io::ErrorKind::ConnectionRefused.into()),
+                true => self.0.open(stranger, path, headers).await,
+            }
+        }
+    }
+
+    let (configured, stranger) = (ask("cluster").await.remove(0), with_bucket("foreign").await?);
+    let is_reused = Arc::new(AtomicBool::new(false));
+    let transport = Reused(Http2::new(60 * SECOND), [configured.clone(), stranger.endpoints().remove(0)], is_reused.clone());
+    let client = Client::builder([configured], root()).transport(transport, false).build()?;
+    client.create_bucket("foreign").await?;
+    until(|| client.endpoints().len() == 3).await;
+    is_reused.store(true, SeqCst);
+    assert_eq!(kind(client.with_timeout(SECOND / 2).put_object("foreign", "k", "".into(), default()).await), ErrorKind::Unavailable);
+    assert!(keys(&stranger, "foreign").await?.is_empty());
+    Ok(())
+}
