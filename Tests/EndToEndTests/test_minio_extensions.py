@@ -23,6 +23,9 @@ def sdk(server, keys=USERS["root"]):
 
 def listed(client, bucket, **options):
     """(key, colour, team) of each entry."""
+    if options.get("include_version"):
+        # Unlike minio-go, this SDK drops the option when it lists versions.
+        options["extra_query_params"] = {"metadata": "true"}
     entries = client.list_objects(bucket, include_user_meta=True, **options)
     return [(each.object_name, (each.metadata or {}).get("X-Amz-Meta-Colour"), (each.tags or {}).get("team")) for each in entries]
 
