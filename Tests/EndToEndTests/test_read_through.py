@@ -56,6 +56,10 @@ def test_a_listing_with_metadata_asks_the_source(source, switch, own_server):
     s3.put_object(Bucket="described", Key="here", Metadata={"colour": "blue"})
     body = raw(own_server, "GET", "/described?list-type=2&metadata=true").body.decode()
     assert re.findall("<(?:Key|X-Amz-Meta-Colour|UserTags)>([^<]*)", body) == ["here", "blue", "there", "red", "team=a"]
+    # An object that needs its customer's key is still listed, but an outage does not pass for missing metadata.
+    for fault, status in [((400, b"<Error><Code>InvalidRequest</Code></Error>"), 200), ((500, b""), 503)]:
+        source.fault = lambda method, target, *_, fault=fault: fault if "/there" in target else None
+        assert raw(own_server, "GET", "/described?list-type=2&metadata=true").status == status
 
 
 def test_notes_offer_no_way_around_a_quota(source, switch, own_server):

@@ -181,7 +181,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
                 info.parts = []
                 page.infos.append(info)
             } catch {
-                guard error.code == .noSuchKey else { throw error }
+                // An object that can never be fetched, such as one with SSE-C, must not fail the listing at every attempt.
+                guard error.code == .noSuchKey || error.code == .limitExceeded else { throw error }
                 page.infos.append(nil)
             }
         }

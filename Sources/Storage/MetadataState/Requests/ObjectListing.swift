@@ -77,7 +77,7 @@ package struct ListObjectsPage: Hashable, Sendable {
     /// These two have one element for each object, or none (`ListObjects.detail`).
     package var stamps: [ListedStamp] = []
     package var contents: [SmallObject] = []
-    /// Likewise, and without parts. Nil for an object that was deleted while a migration's source was asked about it.
+    /// Likewise, and without parts. Nil for an object that a migration's source cannot describe.
     package var infos: [ObjectInfo?] = []
     var contentByteCount = 0
     /// In order; each ends with the delimiter.
