@@ -36,7 +36,7 @@ async fn run() -> Result<()> {
         return Err(format!("{folder} is not a folder").into());
     }
     let client = Client::builder(endpoints, Credentials::new(&access_key, &secret_key)).build()?;
-    let store = FileStore { client, bucket: bucket.clone(), folder: folder.into(), lease_ttl: Duration::from_secs(3) };
+    let store = FileStore { client, bucket: bucket.clone(), folder: folder.into(), lease_ttl: Duration::from_secs(5) };
 
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {
