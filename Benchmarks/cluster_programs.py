@@ -34,6 +34,10 @@ class OursForPrograms(Ours):
 
     put = Theirs.put
 
+    def put_with_ids(self, clients, seconds):
+        program, *arguments = self.put(clients, seconds)
+        return [program, "-request-ids", *arguments]
+
     def put_from_rust(self, clients, seconds):
         """The same load as `put`, over as many connections."""
         go = self.put(clients, seconds)
@@ -66,19 +70,24 @@ class Programs(Rates):
 
     def rust(self):
         say("== Puts by 64 clients: the Rust client against the Go load generator")
-        add, rate, ratios = self.bench.figures.add, "requests_per_second", []
-        for number in range(self.bench.rounds):
+        add, rate, rounds = self.bench.figures.add, "requests_per_second", []
+        # The Rust client always sends request ids. The third load shows how much of a difference is their cost in the server.
+        loads = {"Rust": OursForPrograms.put_from_rust, "Go": OursForPrograms.put, "Go with request ids": OursForPrograms.put_with_ids}
+        order = list(loads)
+        for _ in range(self.bench.rounds):
+            order = order[1:] + order[:1]
+            rounds.append(dict.fromkeys(loads, 0))
             with OursForPrograms(self.directory) as side:
-                commands, sums = {"Rust": side.put_from_rust, "Go": side.put}, {"Rust": 0, "Go": 0}
-                # A store slows down as it fills, so each has an early and a late turn.
-                for name in ("Rust", "Go", "Go", "Rust") if number % 2 else ("Go", "Rust", "Rust", "Go"):
-                    figures = measured(side, commands[name](64, self.bench.seconds))
+                # A store slows down as it fills, so each load has an early and a late turn.
+                for name in order + order[::-1]:
+                    figures = measured(side, loads[name](side, 64, self.bench.seconds))
                     self.found.setdefault((name, "put"), []).append(figures)
-                    sums[name] += figures[rate]
+                    rounds[-1][name] += figures[rate]
                     say(f"   {name}: {figures[rate]:.0f}/s")
-                ratios.append(sums["Rust"] / sums["Go"])
-        add("Rust client: puts/s, of the Go load generator's", statistics.median(ratios), "ratio", 0.9, at_least=True)
-        for name in ("Rust", "Go"):
+        for name, target in (("Go", 0.9), ("Go with request ids", None)):
+            ratio = statistics.median(sums["Rust"] / sums[name] for sums in rounds)
+            add(f"Puts/s from Rust, relative to {name}", ratio, "ratio", target, at_least=True)
+        for name in loads:
             add(f"Puts from {name}", self.median(name, "put", rate), "requests/s")
             add(f"Puts from {name}: p99", self.median(name, "put", "p99_us") / 1000, "ms")
             add(f"Puts from {name}: CPU of each member", self.median(name, "put", "cpu_us"), "µs/request")

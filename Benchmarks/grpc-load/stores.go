@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/md5"
 	"encoding/base64"
 	"fmt"
 	"log"
@@ -127,8 +128,15 @@ func (b bucket) request(key string) *rustfs.PutObjectRequest {
 	}
 }
 
+var sendsRequestIDs bool
+
 func (b bucket) put(key string) error {
-	_, err := b.client.PutObject(context.Background(), b.request(key))
+	ctx := context.Background()
+	if sendsRequestIDs {
+		// No key is put twice.
+		ctx = metadata.AppendToOutgoingContext(ctx, "x-rustfs-request-id", fmt.Sprintf("%x", md5.Sum([]byte(key))))
+	}
+	_, err := b.client.PutObject(ctx, b.request(key))
 	return err
 }
 
