@@ -6,7 +6,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-
+from support.bodies import begin_upload
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, failure, messages
 
@@ -54,15 +54,15 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(cluster, role):
     assert next(watch).position.index
     assert next(renewed).results[0].ttl_ms
 
-    with ThreadPoolExecutor() as pool, cut_off(node, still_hears=node is not leader):
+    with begin_upload(node, "/app/refused") as upload, cut_off(node, still_hears=node is not leader):
         renewals.put(renewal)
-        upload = pool.submit(node.client(60).request, "PUT", "/app/refused", body=bytes(200_000), headers=EVENTUAL)
+        upload.send(b"x")
         assert failure(lambda: store.PutObject(object={"bucket": "app", "key": "sent"}, data=b""))[0] == "UNKNOWN"
         assert next(health) == check(b"", timeout=60) == NOT_SERVING
         assert failure(lambda: list(watch)) == REFUSED
         assert failure(lambda: next(renewed)) == REFUSED
         assert failure(lambda: store.PutObject(object={"bucket": "app", "key": "refused"}, data=b"")) == REFUSED
-        for reply in (upload.result(), *(node.client().request(method, "/app/refused") for method in ("PUT", "GET"))):
+        for reply in (upload.reply(), *(node.client().request(method, "/app/refused") for method in ("PUT", "GET"))):
             assert (reply.status, reply.code) == (503, "SlowDown")
             assert b"cannot reach a quorum" in reply.body
         assert node.client().request("GET", "/app/kept", headers=EVENTUAL).status == 200

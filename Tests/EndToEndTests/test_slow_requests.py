@@ -14,7 +14,7 @@ import grpc
 import pytest
 from support.admin import ask
 from support.balancing import slow_disk
-from support.bodies import PiecewisePut, get, put
+from support.bodies import PiecewisePut, begin_upload, get, put
 from support.clients import make_client
 from support.cluster import Cluster, wait_until
 from support.outside import stores_section
@@ -215,8 +215,9 @@ def test_a_large_body_waits_for_frozen_peers(cluster):
     node = cluster.nodes[0]
 
     def upload(seconds):
-        # With this header, the bucket is looked up without a quorum.
-        during(alone(node), seconds, lambda: put(node, "/near/large", LARGE, {"x-rustfs-read-consistency": "eventual"}))
+        cluster.wait_until_ready()
+        with begin_upload(node, "/near/large") as begun:
+            during(alone(node), seconds, lambda: begun.send(b"x"), begun.reply)
 
     explain(node, upload, "s3 PutObject replication")
 

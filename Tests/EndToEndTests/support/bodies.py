@@ -29,6 +29,14 @@ def bodies(node):
     return {name: directory / name for directory, name in _files(node) if len(name) == ID_DIGITS and directory.name != "tmp"}
 
 
+def begin_upload(node, path):
+    """A large PUT that is past its checks, and lacks only its last byte."""
+    upload = PiecewisePut(node, path, (1 << 20) + 1)
+    upload.send(bytes(1 << 20))
+    wait_until(lambda: half_written(node), 60, "the body is being written")
+    return upload
+
+
 def half_written(node):
     """How many bytes each body has that is being written."""
     sizes = {}
