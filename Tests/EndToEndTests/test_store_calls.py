@@ -222,6 +222,7 @@ def test_parts_have_long_etags(store, target):
     assert store.GetObject(**target).external_parts[0].etag == LONG
 
 
+@pytest.mark.long
 def test_a_cluster_accepts_them_once_all_members_are_upgraded(own_cluster):
     cluster, target = own_cluster(2), {"bucket": "mixed", "key": "k"}
     node, older = cluster.nodes
