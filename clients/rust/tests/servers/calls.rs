@@ -89,6 +89,28 @@ async fn open_and_cancelled_calls_do_not_block_others() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cancelled_transactions_stay_whole_under_load() -> Result<()> {
+    let client = with_bucket("load").await?;
+    let mut tasks = tokio::task::JoinSet::new();
+    for number in 0..250 {
+        let client = client.clone();
+        tasks.spawn(async move {
+            let put = |all: Transaction, name| all.put("load", &format!("{name}{number}"), "", when(Condition::Absent));
+            let pair = client.commit(["a", "b"].into_iter().fold(Transaction::new(), put));
+            let _ = tokio::time::timeout(Duration::from_millis(number), pair).await;
+            client.commit(put(Transaction::new(), "c")).await
+        });
+    }
+    while let Some(result) = tasks.join_next().await {
+        result.unwrap()?;
+    }
+    let keys = keys(&client, "load").await?;
+    let [a, b, c] = ["a", "b", "c"].map(|name| keys.iter().filter_map(|key| key.strip_prefix(name)).collect::<Vec<_>>());
+    assert_eq!((a, c.len()), (b, 250));
+    Ok(())
+}
+
 #[tokio::test]
 async fn listings_have_pages_and_an_end() -> Result<()> {
     let client = with_bucket("pages").await?;
