@@ -196,13 +196,33 @@ package final class ReplicatedEngine: CoordinatedEngine {
         do throws(EngineError) { try space.admit(payload) } catch { return completion(.failure(error)) }
         let version = node.clusterVersion
         if version < payload.neededVersion || version < .coordination && payload.cause?.request != nil {
-            return completion(.failure(.olderMembers))
+            return submitToOlderMembers(payload, at: version, waitedMilliseconds: waitedMilliseconds, completion: completion)
         }
         let level = writeLevel
         let timeout = waitedMilliseconds < timeout ? timeout - waitedMilliseconds : 1
         if case .eventual = consistency, proposeEventually(payload, milliseconds: timeout, completion: completion) { return }
         guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
         proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
+    }
+
+    /// Refuses the write, unless all that is new about it is a condition on a long entity tag.
+    @inline(never)
+    private func submitToOlderMembers(
+        _ payload: MetadataOperation.Payload, at version: ClusterVersion, waitedMilliseconds: UInt64,
+        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
+    ) {
+        let older = payload.withoutLongMatches
+        guard version < payload.neededVersion, version >= older.neededVersion else {
+            return completion(.failure(.olderMembers))
+        }
+        // A node that lags may have missed the upgrade, and an object that has such a tag.
+        node.awaitRead(.linearizable, timeoutMilliseconds: timeout) { [self] outcome in
+            guard case .ready = outcome else { return completion(.failure(.olderMembers)) }
+            Task {
+                let known = canStore(.storeCalls) ? payload : older
+                submit(known, consistency: .strong, waitedMilliseconds: waitedMilliseconds, completion: completion)
+            }
+        }
     }
 
     /// - Returns: false if the write's reply depends on the state, so that it has to be strong.

@@ -28,7 +28,7 @@ package final class PutObject: Sendable {
     }
 }
 
-// A new field belongs into `replacing` and `==`, too.
+// A new field belongs into `replacing`, `withoutLongMatches` and `==`, too.
 extension PutObject: Hashable {
     package static func == (left: PutObject, right: PutObject) -> Bool {
         left.bucket == right.bucket && left.key == right.key && left.body == right.body && left.etag == right.etag
