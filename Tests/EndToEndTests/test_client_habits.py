@@ -23,6 +23,15 @@ def test_a_deletion_by_size_or_time_can_be_repeated(s3, bucket, versioned):
     assert len(s3.list_object_versions(Bucket=bucket).get("DeleteMarkers", [])) == versioned
 
 
+def test_a_delete_marker_that_stays_is_not_reported_as_deleted(s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    marker = {"Key": "k", "VersionId": s3.delete_object(Bucket=bucket, Key="k")["VersionId"]}
+    assert error_of(lambda: s3.delete_object(Bucket=bucket, **marker, IfMatchSize=0))[0] == 404
+    assert s3.delete_objects(Bucket=bucket, Delete={"Objects": [marker | {"Size": 0}]})["Errors"][0]["Code"] == "NoSuchKey"
+    s3.delete_object(Bucket=bucket, **marker)
+    s3.delete_object(Bucket=bucket, **marker, IfMatchSize=0)
+
+
 def test_a_write_while_versioning_is_suspended_names_no_version(s3, bucket):
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Suspended"})
     where = {"Bucket": bucket, "Key": "k"}

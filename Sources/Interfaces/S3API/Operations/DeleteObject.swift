@@ -15,7 +15,8 @@ extension S3Operations {
         do throws(S3Error) {
             result = try await engine.write(target, consistency: request.facts.write, for: request.facts)
         } catch {
-            guard error.code == "NoSuchKey", target.acceptsAbsence else { throw error }
+            let foundMarker = error.headers.contains { $0.name == "x-amz-delete-marker" }
+            guard error.code == "NoSuchKey", target.acceptsAbsence(foundMarker: foundMarker) else { throw error }
             return HTTPResponse(status: .noContent, headers: HTTPResponseHeaders())
         }
         var headers = HTTPResponseHeaders()
@@ -28,7 +29,10 @@ extension S3Operations {
 
 extension DeleteObject {
     /// Conditions on the size and the time hold for a missing object, so that such a deletion can be repeated. `If-Match` does not.
-    var acceptsAbsence: Bool {
-        conditions.ifMatch.isEmpty && (conditions.ifMatchSize != nil || conditions.ifMatchLastModifiedMilliseconds != nil)
+    func acceptsAbsence(foundMarker: Bool) -> Bool {
+        // The version to be deleted is that marker, and it is still there.
+        if foundMarker, versionID != nil { return false }
+        return conditions.ifMatch.isEmpty
+            && (conditions.ifMatchSize != nil || conditions.ifMatchLastModifiedMilliseconds != nil)
     }
 }

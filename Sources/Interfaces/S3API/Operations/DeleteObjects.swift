@@ -59,8 +59,10 @@ extension S3Operations {
         if case .failure(let error) = outcomes.first, [.noSuchBucket, .accessDenied, .accessChanged].contains(error.code) {
             throw S3Error(error, for: request.facts)
         }
-        for (place, target) in zip(outcomes.indices, requests) where target.acceptsAbsence {
-            guard case .failure(let error) = outcomes[place], error.code == .noSuchKey else { continue }
+        for (place, target) in zip(outcomes.indices, requests) {
+            guard case .failure(let error) = outcomes[place], error.code == .noSuchKey,
+                target.acceptsAbsence(foundMarker: error.deleteMarker != nil)
+            else { continue }
             outcomes[place] = .success(DeleteObjectResult(versionID: nil, isDeleteMarker: false))
         }
         let refusal = await record(list, outcomes: outcomes, refusals: refusals, request)
