@@ -135,7 +135,6 @@ def test_no_write_fails_is_lost_or_happens_twice_when_leaders_fail(own_cluster, 
                 wait_for_progress()
                 with fault(cluster, cluster.wait_for_leader()):
                     wait_for_progress()
-                cluster.wait_until_ready()
             finally:
                 stop.set()
             for run in runs:
@@ -145,6 +144,7 @@ def test_no_write_fails_is_lost_or_happens_twice_when_leaders_fail(own_cluster, 
 
     for fault in [killed, frozen, cut_off, killed] * repeats:
         write_through(fault)
+        cluster.wait_until_ready()
     expected = {key: text for writer in writers for key, (_, text) in writer.objects.items()}
     assert contents(store, s3, "files", tmp_path) == expected | {"counter": str(sum(writer.increments for writer in writers))}
 
