@@ -287,6 +287,11 @@ def test_a_policy_against_overwrites_allows_conditional_renames(store, s3, bucke
     rule = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::{bucket}/*", "Condition": condition}
     s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [rule]}))
     assert denied(lambda: s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k"))
+    # These conditions hold for an object that exists, so they prevent no overwrite.
+    assert denied(lambda: s3.put_object(Bucket=bucket, Key="a/k", IfNoneMatch="0" * 32))
+    assert denied(lambda: s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k", DestinationIfNoneMatch="0" * 32))
+    dated = {"DestinationIfNoneMatch": ",", "DestinationIfUnmodifiedSince": "2098-01-01"}
+    assert denied(lambda: s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k", **dated))
     s3.rename_object(Bucket=bucket, RenameSource="a/k", Key="b/k", DestinationIfNoneMatch="*")
     assert failure(lambda: store.RenameObject(bucket=bucket, key="b/k", new_key="c/k"))[1] == "AccessDenied"
     store.RenameObject(bucket=bucket, key="b/k", new_key="c/k", new_key_conditions={"if_absent": True})

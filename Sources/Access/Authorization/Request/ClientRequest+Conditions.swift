@@ -26,7 +26,8 @@ extension ClientRequest {
         case _ where key.name.isOfProtection: protectionValue(of: key.name)
         case _ where operation.actsOnOption(key.name): options[key.name].map { .text($0) }
         case .ifMatch where operation.has(.createsObject) || operation == .deleteObject: ifMatch.first.map { .text($0) }
-        case .ifNoneMatch where operation.has(.createsObject): ifNoneMatch.first.map { .text($0) }
+        // Policies take its presence to mean that nothing is replaced, since AWS accepts no other value.
+        case .ifNoneMatch where operation.has(.createsObject): ifNoneMatch.first { $0 == "*" }.map { .text($0) }
         case .versionID: versionText.map { .text($0) }
         case .signatureVersion: identity.isAnonymous ? nil : .text(identity.isVersion2 ? "AWS" : "AWS4-HMAC-SHA256")
         case .authType: identity.isAnonymous ? nil : .text(advanceSignature?.type ?? "REST-HEADER")
