@@ -87,6 +87,23 @@ struct CutOffTests {
         }
     }
 
+    @Test("Followers with stalled disks do not vouch for a leader that has stepped down or vanished", arguments: [false, true])
+    func stalledFollowers(vanishes: Bool) throws {
+        let (cluster, leader, follower) = try ready()
+        let stalled = vanishes ? cluster.followers : cluster.nodes
+        for node in stalled { node.holdsLog = true }
+        let write = try cluster.put("patient", 1, on: follower)
+        cluster.run(milliseconds: TestCluster.settings.storageStallMilliseconds + 100)
+        if vanishes { cluster.isolated = [leader.node] }
+        cluster.run(milliseconds: 2000)
+        #expect(follower.outcomes[write] == nil)
+        for node in stalled { node.releaseLog(at: cluster.now) }
+        try cluster.run {
+            if case .committed? = follower.outcomes[write] { return true }
+            return false
+        }
+    }
+
     @Test("A process that has just started or was frozen listens before it judges", arguments: [false, true])
     func listening(wasFrozen: Bool) {
         var watch = QuorumWatch()

@@ -49,7 +49,7 @@ extension LocalNode {
         if node == id {
             if case .stopped = phase {
                 found.insert(.stopped)
-            } else if core.leader == nil {
+            } else if core.leader == nil || core.isStorageStalled && hasStaleLeader() {
                 found.insert(.noLeader)
             } else if entriesBeforeReady != nil {
                 found.insert(.behind)

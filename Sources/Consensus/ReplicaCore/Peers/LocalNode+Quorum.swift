@@ -14,14 +14,25 @@ extension LocalNode {
 
     @inline(never)
     private func reach(silence: UInt64) -> QuorumWatch.Reach {
-        if let leader = core.leader, leader != id, answers(leader, silence: silence), hasLeader(leader) != false {
-            return .leader
-        }
+        if followsActiveLeader(silence: silence) { return .leader }
         let configuration = core.configuration
         let voters = configuration.members.filter { configuration.hasVoter($0) && ($0 == id || answers($0, silence: silence)) }
         guard !voters.isEmpty, configuration.isQuorum(holders: voters) else { return .minority }
         if isLeader { return .leader }
         return voters.contains { hasLeader($0) == true } ? .followersOnly : .electorate
+    }
+
+    /// A follower normally forgets its leader by campaigning, which a stalled disk prevents. If it still reported that leader,
+    /// the others would conclude that only they cannot reach it.
+    @inline(never)
+    func hasStaleLeader() -> Bool {
+        guard let silence = settings.quorumSilenceMilliseconds else { return false }
+        return !followsActiveLeader(silence: silence)
+    }
+
+    private func followsActiveLeader(silence: UInt64) -> Bool {
+        guard let leader = core.leader, leader != id else { return false }
+        return answers(leader, silence: silence) && hasLeader(leader) != false
     }
 
     /// A lost connection does not count, because it is usually back in a moment.
