@@ -83,6 +83,12 @@ struct ClusterTests {
             async let standby = sameLock.withLock(timeToLive: .seconds(3)) { $0.token }
             try await engines[0].waitForObjects(2, in: "photos", prefix: "job/")
 
+            let longLock = Lock("long", in: "photos", on: engines[0])
+            let longHolder = Task<Void, any Error> {
+                try await longLock.withLock(timeToLive: .seconds(3600)) { _ in await waitForCancellation() }
+            }
+            try await engines[0].waitForObjects(1, in: "photos", prefix: "long/")
+
             // Without a quorum, nobody can tell a holder that its lease has ended.
             let outcome = await code {
                 try await engines[0].withLease(timeToLive: .seconds(3)) { [other = engines[1]] _ in
@@ -92,6 +98,8 @@ struct ClusterTests {
             }
             #expect(outcome == .leaseLost)
             #expect(await code { try await sameLock.acquire(lease: lease, timeout: .milliseconds(500)) } == .timeout)
+            longHolder.cancel()
+            _ = await longHolder.result
 
             // The standby has lost its lease too, but it still waits.
             let reopened = try await open(2, joining: [engines[0]], at: engines[1].address)
@@ -101,6 +109,8 @@ struct ClusterTests {
             try await engines[0].revokeLease(lease)
             let token = try await standby
             #expect(token > successor.token)
+            // A lock that was given up during the outage is free long before its lease would expire.
+            try await longLock.withLock(timeToLive: .seconds(60), timeout: .seconds(60)) { _ in }
         } catch {
             for engine in engines { await engine.close() }
             throw error

@@ -51,15 +51,30 @@ extension MetadataEngine {
         renewals.cancel()
 
         let wasCertain = term.isCertain
-        // If this fails, the lease expires instead. After a loss there may be no quorum to wait for.
+        // After a loss there may be no quorum to wait for.
         let revocation = Task { () -> Bool in
-            do throws(MetadataError) { try await revokeLease(lease) } catch { return error.code != .noSuchLease }
+            do throws(MetadataError) { try await revokeLease(lease) } catch {
+                if error.code == .noSuchLease { return false }
+                Task<Void, Never> { await revokeAfterOutage(lease, term) }
+            }
             return true
         }
         guard wasCertain else { throw LeaseTerm.lost }
         // A lease that is gone within its term was revoked by someone else after the last renewal.
         if await !revocation.value, term.isCertain { throw LeaseTerm.lost }
         return try result.get()
+    }
+
+    /// Otherwise a brief outage would keep a lock for its whole time to live. After the term, the lease is left to expire.
+    private func revokeAfterOutage(_ lease: LeaseID, _ term: LeaseTerm) async {
+        while (try? await Task.sleep(for: .milliseconds(250))) != nil, term.isCertain {
+            do throws(MetadataError) {
+                try await revokeLease(lease)
+                return
+            } catch {
+                guard error.code == .timeout || error.isOutcomeUnknown else { return }
+            }
+        }
     }
 
     /// Returns when the lease is lost, or when cancelled.
