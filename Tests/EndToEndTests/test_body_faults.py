@@ -41,8 +41,9 @@ def make_bucket(node):
 @pytest.fixture(scope="module")
 def cluster(workspace):
     """One cluster that tests share; each leaves all nodes up and healed, and no body. Nothing is verified in the background."""
+    # With this election timeout, a node whose links are held for less than the request timeout does not count as cut off.
     instance = Cluster(
-        workspace / "body-faults", proxied=True,
+        workspace / "body-faults", proxied=True, raft={"election_timeout_ms": 2000},
         replication={"bodies": settings(orphan_grace=3), "request_timeout_ms": REQUEST_TIMEOUT_MILLISECONDS}).start()
     make_bucket(instance.nodes[0])
     yield instance

@@ -57,7 +57,7 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(cluster, role):
     with begin_upload(node, "/app/refused") as upload, cut_off(node, still_hears=node is not leader):
         renewals.put(renewal)
         upload.send(b"x")
-        assert failure(lambda: store.PutObject(object={"bucket": "app", "key": "sent"}, data=b""))[0] == "UNKNOWN"
+        early = failure(lambda: store.PutObject(object={"bucket": "app", "key": f"early-{role.split()[0]}"}, data=b""))
         assert next(health) == check(b"", timeout=60) == NOT_SERVING
         assert failure(lambda: list(watch)) == REFUSED
         assert failure(lambda: next(renewed)) == REFUSED
@@ -73,6 +73,9 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(cluster, role):
     assert next(health) == SERVING
     store.PutObject(object={"bucket": "app", "key": "after"}, data=b"")
     assert node.client().request("GET", "/app/refused").status == 404
+    # On a slow host, the node may have known of the cut before the first write arrived.
+    if early[0] != "UNKNOWN":
+        assert (early, node.client().request("GET", f"/app/early-{role.split()[0]}").status) == (REFUSED, 404)
     renewals.put(None)
     store.channel.close()
 
