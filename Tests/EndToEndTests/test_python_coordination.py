@@ -34,10 +34,10 @@ def client(server, bucket, pool):
 class Relay:
     """Passes calls on to a server. `before` and `after` hold, by method, what happens to the next calls and answers."""
 
-    def __init__(self, server):
+    def __init__(self, server, options=()):
         self.calls, self.before, self.after = [], {}, {}
         self.channel = grpc.insecure_channel(server.grpc_address)
-        self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [self])
+        self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [self], options=options)
         self.grpc_address = f"127.0.0.1:{self.server.add_insecure_port('127.0.0.1:0')}"
         self.server.start()
 
@@ -71,8 +71,8 @@ def refuse(context):
 
 
 @pytest.fixture
-def relay(server):
-    relay = Relay(server)
+def relay(server, request):
+    relay = Relay(server, getattr(request, "param", ()))
     yield relay
     relay.server.stop(None)
     relay.channel.close()

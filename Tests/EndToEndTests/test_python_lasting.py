@@ -170,6 +170,7 @@ def test_calls_to_a_stalled_node_end_at_their_timeout(relay, client, bucket, poo
         assert slow.get_bucket(bucket, timeout=float("inf")).name == bucket
 
 
+@pytest.mark.parametrize("relay", [[("grpc.http2.max_ping_strikes", 0)]], ids=["answers all pings"], indirect=True)
 def test_a_watch_leaves_a_node_that_reports_no_progress(server, relay, client, bucket, pool):
     relay.after["Watch"] = [lambda _: None, stall]
     with connect(relay, server, failover_timeout=0.6) as astray:
