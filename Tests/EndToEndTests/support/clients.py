@@ -80,7 +80,7 @@ def signed_headers(
     }.items():
         request.headers[name] = value
     credentials = botocore.credentials.Credentials(
-        access_key or USERS[user][0], secret_key or USERS[user][1]
+        access_key or USERS.get(user, user)[0], secret_key or USERS.get(user, user)[1]
     )
 
     class Signer(botocore.auth.S3SigV4Auth):
