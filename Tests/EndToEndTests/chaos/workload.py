@@ -207,6 +207,9 @@ class Client(threading.Thread):
 
     def judge(self, call, reply):
         """What a reply says of the operation: its result in the model's words, `refused` or `unsent` (it did nothing) or `unknown`."""
+        # The node promises that it has passed the write to no leader, and the checker holds it to that.
+        if reply is not None and reply.status == 503 and b"This node cannot reach a quorum" in reply.body:
+            return "unsent"
         if reply is None or reply.status in (500, 503):
             return "unknown"
         if reply.status in (200, 204):
