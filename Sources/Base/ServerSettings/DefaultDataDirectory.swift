@@ -19,6 +19,12 @@ enum DefaultDataDirectory {
         guard stores[0].hasPrefix("/") else { return relative }
         let parts = stores[0].split(separator: "/").filter { $0 != "." }
         let beside = "/\(parts.joined(separator: "/")).node"
+        // A start without the disks may have left another node's identity beside the mount point.
+        if let own = owner(ofMark: "\(stores[0])/MARK"), own != owner(ofMark: "\(beside)/DIRECTORIES"),
+            own == owner(ofMark: "\(relative)/DIRECTORIES")
+        {
+            return relative
+        }
         if belongsToNode(beside) { return beside }
         guard stores.allSatisfy({ $0.hasPrefix("/") }), !belongsToNode(relative) else { return relative }
         // A first start was interrupted, or the operator has made it.
@@ -32,6 +38,12 @@ enum DefaultDataDirectory {
 
     private static func belongsToNode(_ directory: String) -> Bool {
         nodeFiles.contains { device(of: "\(directory)/\($0)") != nil }
+    }
+
+    /// Unchecked, because the start verifies the marks. See docs/formats/identity.md for their layout.
+    private static func owner(ofMark path: String) -> [UInt8]? {
+        guard let bytes = FileManager.default.contents(atPath: path) else { return nil }
+        return Array(bytes.dropFirst(18).prefix(8))
     }
 
     private static func isUnused(_ directory: String) -> Bool {
