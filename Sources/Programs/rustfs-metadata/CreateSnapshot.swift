@@ -9,6 +9,7 @@ import Raft
 import ReplicaCore
 import Replication
 import RustFSMetadata
+import ServerSettings
 import Telemetry
 
 /// `rustfs-metadata snapshot create`. Unlike a copy of the directory, a single node's file has a claim on its outside bodies.
@@ -66,9 +67,9 @@ struct CreateSnapshot: AsyncParsableCommand {
     }
 
     mutating func run() async throws {
-        let configuration = try EngineConfiguration.offline(file: config, dataDirectory: dataDir)
+        let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
         do {
-            let (file, notes) = try await write(configuration)
+            let (file, notes) = try await write(settings)
             OfflineAudit.write("create-snapshot", directory: dataDir, target: "path=\(AbsolutePath.of(path))")
             for line in BackupReport(file, isVerified: true).lines { print(line) }
             for object in file.lost { print(LostObjectDocument(object).line) }
@@ -79,7 +80,8 @@ struct CreateSnapshot: AsyncParsableCommand {
         }
     }
 
-    private func write(_ configuration: EngineConfiguration) async throws -> (file: BackupFile, notes: [String]) {
+    private func write(_ settings: ServerConfiguration) async throws -> (file: BackupFile, notes: [String]) {
+        let configuration = EngineConfiguration.offline(settings)
         let (directory, paths) = (configuration.directory, configuration.paths)
         if let member = try NodeIdentityFile(dataDirectory: directory, fileSystem: POSIXFileSystem()).load() {
             if selfContained { throw ValidationError("--self-contained needs a single node or a running cluster.") }
@@ -92,7 +94,7 @@ struct CreateSnapshot: AsyncParsableCommand {
             return try await FormerStateExport(node, bodiesPath: paths.objectData).run(request, shelf: shelf, program: program)
         }
         // Opening would create an empty state, and a mistyped path would yield an empty backup.
-        let isSingle = configuration.cluster == nil && setAside == nil
+        let isSingle = settings.metadata.engineType == .local && setAside == nil
         guard isSingle, FileManager.default.fileExists(atPath: "\(paths.keyValue)/CURRENT") else {
             throw ValidationError("\(directory) is not the data directory of a \(isSingle ? "single" : "cluster") node.")
         }

@@ -116,7 +116,7 @@ extension EngineConfiguration {
         offline(try ServerConfiguration.offline(file: file, dataDirectory: dataDirectory))
     }
 
-    fileprivate static func offline(_ settings: ServerConfiguration) -> EngineConfiguration {
+    static func offline(_ settings: ServerConfiguration) -> EngineConfiguration {
         umask(0o077)
         let writer = LineWriter()
         let logger = Logger(label: "rustfs-metadata") { label in
@@ -132,7 +132,7 @@ extension ServerConfiguration {
         ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RUSTFS_ADMIN_TOKEN") }
     }
 
-    fileprivate static func offline(file: String?, dataDirectory: String) throws -> ServerConfiguration {
+    static func offline(file: String?, dataDirectory: String) throws -> ServerConfiguration {
         do throws(InvalidConfiguration) {
             let loaded = try ServerConfiguration.load(
                 file: file, environment: offlineEnvironment, flags: ["--data": dataDirectory])
