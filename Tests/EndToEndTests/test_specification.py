@@ -1,10 +1,12 @@
 """The design's own configuration file and commands. Only the addresses and the root of the paths differ, and `--yes` answers the prompts."""
 
 import shutil
+import subprocess
 
 import pytest
 from support.admin import rustfs_admin
 from support.cluster import Cluster, wait_until
+from support.server import BINARY
 
 YAML = """\
 metadata:
@@ -122,6 +124,9 @@ def test_a_single_node_starts_from_any_directory(make):
     restart(node)
     assert node.client().request("HEAD", "/kept").status == 200
     assert not list((node.directory / "second").iterdir())
+    node.stop()
+    options = ["--config", node.configuration_path, "--data-dir", node.data / BESIDE, "--path", node.directory / "cold.snap"]
+    subprocess.run([BINARY, "snapshot", "create", *options], check=True, timeout=120)
 
 
 def test_a_node_that_began_in_the_working_directory_stays_there(make):
@@ -146,3 +151,37 @@ def test_relative_stores_keep_the_relative_data_directory(make):
     node, = make(1, engine="local", root="stores")
     restart(node)
     assert (node.directory / "first/data/DIRECTORIES").exists() and (node.directory / "first/stores/rustfs/metadata/kv/MARK").exists()
+
+
+def test_a_stray_start_without_the_disks_does_not_displace_a_node(make):
+    node, = make(1, engine="local")
+    node.environment["RUSTFS_DATA_DIR"] = "./data"
+    restart(node)
+    assert node.client().request("PUT", "/kept").status == 200
+    node.stop()
+    del node.environment["RUSTFS_DATA_DIR"]
+    mounts = [node.data / "rustfs/metadata" / name for name in ("kv", "mx")]
+    disks = [mount.rename(node.directory / mount.name) for mount in mounts]
+    work_in(node, "second")
+    restart(node)
+    node.stop()
+    for mount, disk in zip(mounts, disks, strict=True):
+        shutil.rmtree(mount)
+        disk.rename(mount)
+    work_in(node, "first")
+    restart(node)
+    assert node.client().request("HEAD", "/kept").status == 200
+
+
+def test_a_plain_snapshot_leaves_the_node_room_to_write(make):
+    node, = make(1, engine="local")
+    reserve = shutil.disk_usage(node.directory).free * 2 // 3
+    if reserve > 1 << 40:
+        pytest.skip("the disk has more room than can be reserved")
+    with node.configuration_path.open("a") as file:
+        file.write(f"storage:\n  reserved_bytes: {reserve}\n")
+    restart(node)
+    refused = rustfs_admin("metadata", "snapshot", "create", node=node)
+    assert refused.code != 0 and "storage.reserved_bytes" in refused.err
+    assert not list((node.data / BESIDE).glob("*.snap*"))
+    run(node, f"snapshot create --path {node.directory}/chosen.snap")

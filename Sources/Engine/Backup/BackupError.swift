@@ -65,6 +65,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     /// The collector's horizon has passed the state, and no claim has kept its bodies.
     case collected(store: String)
     case spaceMissing(path: String, needed: UInt64, available: UInt64)
+    case reserveNeeded(path: String, needed: UInt64, spare: UInt64, available: UInt64)
     case fileSystem(FileSystemError)
     case store(KeyValueStoreError)
     /// The server is stopping.
@@ -77,7 +78,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
             .tooManyLost, .wrongBase:
             true
         case .badPath, .exists, .busy, .body, .state, .notEmpty, .interrupted, .inUse, .bodyStore, .spaceMissing, .fileSystem,
-            .store, .stopped, .nowhereToUnpack, .outsideStore, .keyless, .cluster, .transfer:
+            .store, .stopped, .nowhereToUnpack, .outsideStore, .keyless, .cluster, .transfer, .reserveNeeded:
             false
         }
     }
@@ -145,6 +146,9 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
                 "the snapshot's bodies may have been deleted from the outside store \(store): the collector's horizon has passed this state, and no claim protects it. Pass --without-claim: a restore of that file uses the bodies that still exist."
         case .spaceMissing(let path, let needed, let available):
             return "\(path) needs \(needed) bytes, but only \(available) are available. Free space, or choose another path."
+        case .reserveNeeded(let path, let needed, let spare, let available):
+            return
+                "\(path) has \(available) bytes available. The snapshot needs \(needed), and must leave \(spare) for the node (three times storage.reserved_bytes). Move earlier snapshots away, or choose another path."
         case .fileSystem(let error): return Self.advice(on: error)
         case .store(let error):
             let advice = error.code == .noSpace ? " Free some space and try again." : ""
@@ -173,6 +177,15 @@ extension BackupError {
     package static func requireSpace(_ needed: UInt64, at path: String, _ fileSystem: any FileSystem) throws(BackupError) {
         let available = try files { () throws(FileSystemError) in try fileSystem.availableByteCount(at: path) }
         guard needed <= available else { throw .spaceMissing(path: path, needed: needed, available: available) }
+    }
+
+    /// Like `requireSpace`, but `spare` bytes must remain.
+    static func requireSpace(
+        _ needed: UInt64, sparing spare: UInt64, at path: String, _ fileSystem: any FileSystem
+    ) throws(BackupError) {
+        guard spare > 0 else { return try requireSpace(needed, at: path, fileSystem) }
+        let available = try files { () throws(FileSystemError) in try fileSystem.availableByteCount(at: path) }
+        if needed + spare > available { throw .reserveNeeded(path: path, needed: needed, spare: spare, available: available) }
     }
 
     /// Runs a body that touches a store only.

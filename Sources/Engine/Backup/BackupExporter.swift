@@ -306,7 +306,8 @@ package final class BackupExporter: Sendable {
         let header = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             let header = try exported.makeHeader(request, source, program: program, created: created, claim: claim)
             if case .file(let directory) = destination {
-                try BackupError.requireSpace(header.fileByteCount, at: directory, source.fileSystem)
+                try BackupError.requireSpace(
+                    header.fileByteCount, sparing: request.spareByteCount, at: directory, source.fileSystem)
             }
             return header
         }

@@ -19,6 +19,8 @@ package struct BackupRequest: Hashable, Sendable {
     package var skipsClaim = false
     /// Bytes written in a second, at most.
     package var bytesPerSecond: UInt64 = 32 << 20
+    /// What the file must leave free on its disk.
+    package var spareByteCount: UInt64 = 0
 
     package init(path: String, withData: Bool) {
         self.path = path

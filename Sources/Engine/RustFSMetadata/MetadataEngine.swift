@@ -26,6 +26,7 @@ public final class EngineCore: Sendable {
     let coordinator: Coordinator
     let exporter: BackupExporter
     let directory: String
+    let reservedByteCount: Int
     let queueWatch: QueueWatch
     let latencies = EngineLatencies()
     private let workers: WorkerGroup
@@ -41,6 +42,7 @@ public final class EngineCore: Sendable {
     ) {
         self.engine = engine
         directory = AbsolutePath.of(configuration.directory)
+        reservedByteCount = configuration.reservedByteCount
         queueWatch = QueueWatch(engine)
         self.lock = Mutex(lock)
         owner = Owner(canonicalID: configuration.owner, displayName: configuration.owner)

@@ -95,7 +95,7 @@ extension MetadataError {
             case .badPath, .exists, .notEmpty: .invalidArgument
             case .busy: .busy
             case .inUse: .inUse
-            case .spaceMissing: .noSpace
+            case .spaceMissing, .reserveNeeded: .noSpace
             case .stopped, .outsideStore, .cluster: .unavailable
             case .interrupted, .body, .state: .corruption
             case .bodyStore, .fileSystem, .store, .nowhereToUnpack, .transfer: .ioError

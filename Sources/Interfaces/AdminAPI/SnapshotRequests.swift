@@ -30,8 +30,11 @@ struct SnapshotRequests: SnapshotAdministration {
     func start(
         _ request: SnapshotFileRequest, base: [UInt8] = [], uploadMark: String? = nil, sink: BackupSink? = nil
     ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
-        let path = request.path ?? BackupRequest.newPath(in: node.configuration.dataDirectory)
-        var backup = BackupRequest(path: path, withData: request.withData ?? false)
+        let (settings, withData) = (node.configuration, request.withData ?? false)
+        var backup: BackupRequest =
+            request.path.map { BackupRequest(path: $0, withData: withData) }
+            ?? BackupRequest.inDataDirectory(
+                settings.dataDirectory, reservedByteCount: settings.storage.reservedBytes, withData: withData)
         backup.skipsLost = request.skipLost ?? false
         backup.skipsClaim = request.withoutClaim ?? false
         backup.isSelfContained = request.selfContained ?? false
@@ -115,7 +118,7 @@ extension AdminError {
         case .exists: (.conflict, "Exists")
         case .busy: (.conflict, "Busy")
         case .stopped: (.serviceUnavailable, "Stopping")
-        case .spaceMissing: (.insufficientStorage, "NoSpace")
+        case .spaceMissing, .reserveNeeded: (.insufficientStorage, "NoSpace")
         case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
             .notEmpty, .outsideStore, .collected, .absent, .tooManyLost, .keyless, .cluster,
             .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store, .transfer:

@@ -51,16 +51,18 @@ extension MetadataEngine {
     /// - Throws: ``MetadataError/Code/busy`` while another snapshot is being written, ``MetadataError/Code/noSpace``, or
     ///   ``MetadataError/Code/invalidArgument`` if the path is unsuitable.
     public func createSnapshot(at path: String, withBodies: Bool = true) async throws(MetadataError) -> Snapshot {
-        try await administering { () async throws(AdministrationError) in try await administrator.awaitStateForBackup() }
-        do throws(BackupError) {
-            return Snapshot(
-                try await core.exporter.create(BackupRequest(path: AbsolutePath.of(path), withData: withBodies)))
-        } catch { throw MetadataError(error) }
+        try await writeSnapshot(BackupRequest(path: AbsolutePath.of(path), withData: withBodies))
     }
 
     /// Like ``createSnapshot(at:withBodies:)``, with bodies. The file is in the engine's directory, and is named by the time.
+    /// It must leave three times ``EngineConfiguration/reservedByteCount`` free.
     public func createSnapshot() async throws(MetadataError) -> Snapshot {
-        try await createSnapshot(at: BackupRequest.newPath(in: core.directory))
+        try await writeSnapshot(.inDataDirectory(core.directory, reservedByteCount: core.reservedByteCount, withData: true))
+    }
+
+    private func writeSnapshot(_ request: BackupRequest) async throws(MetadataError) -> Snapshot {
+        try await administering { () async throws(AdministrationError) in try await administrator.awaitStateForBackup() }
+        do throws(BackupError) { return Snapshot(try await core.exporter.create(request)) } catch { throw MetadataError(error) }
     }
 
     /// Drops the ``Snapshot/claim`` of a snapshot that you no longer need, so that its bodies in outside stores can be deleted.
