@@ -69,15 +69,26 @@ impl FileStore {
 
         let transaction = Transaction::new()
             .delete(&self.bucket, &pending, DeleteOptions { condition: Condition::Revision(revision), ..Default::default() })
-            .put(&self.bucket, &object_key(key), body, PutOptions { condition, ..Default::default() });
+            .put(&self.bucket, &object_key(key), body.clone(), PutOptions { condition, ..Default::default() });
         match self.client.commit(transaction).await {
             Err(error) if error.kind() == ErrorKind::PreconditionFailed && error.operation() == Some(0) => {
+                // A repeated commit would fail in the same way if, say, a proxy dropped its request id.
+                if self.refers_to(key, &body).await? {
+                    return Err(format!("{key} was stored, but the cluster did not recognize a retry").into());
+                }
                 // The name has been released, and a collector may have come before the file existed.
                 unless_missing(fs::remove_file(path).await)?;
                 Ok(None)
             }
             // After any other error the file stays, since the transaction may have been committed.
             committed => Ok(Some(committed?.results[1].revision)),
+        }
+    }
+
+    async fn refers_to(&self, key: &str, body: &ExternalBody) -> Result<bool> {
+        match self.client.get_object(&self.bucket, &object_key(key), GetOptions::default()).await {
+            Err(error) if error.code() == "NoSuchKey" => Ok(false),
+            object => Ok(matches!(object?.content, Some(Content::External(found)) if found.description == body.description)),
         }
     }
 
