@@ -220,6 +220,14 @@ package struct S3Client: Sendable {
         var hash = fields["x-amz-content-sha256"] ?? RequestSigner.unsignedPayload
         if unhashedByteCount == nil { hash = Hexadecimal.encode(SHA256.hash(data: request.body)).text }
         fields["host"] = host
+        // The server may be one of ours with weak default levels. Others ignore these headers.
+        if request.service == "s3" {
+            if request.onlyReads {
+                fields["x-rustfs-read-consistency"] = "linearizable"
+            } else {
+                fields["x-rustfs-write-consistency"] = "strong"
+            }
+        }
         if !request.body.isEmpty { fields["content-md5"] = Base64.encode(Array(Insecure.MD5.hash(data: request.body))) }
         var headers = HTTPHeaders(fields.map { ($0.key, $0.value) })
         let query = RequestSigner.parameters(request.query)
