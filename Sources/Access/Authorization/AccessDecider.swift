@@ -139,7 +139,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         do throws(S3Error) {
             return try await right(of: request, read: ReadOptions(.boundedStaleness(maxStalenessMilliseconds: age)))
         } catch {
-            if error.status.code >= 500 { throw error }
+            // A write needs a leader anyway, so it outwaits an election that takes longer than the age.
+            if error.status.code >= 500, request.write == .strong { throw error }
             return nil
         }
     }
