@@ -6,9 +6,12 @@ import signal
 import time
 
 import pytest
+import requests
+from support.admin import rustfs_admin
 from support.clients import make_client, make_user, raw
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, messages
+from support.server import USERS
 
 LEVEL, READ, WRITE = "x-rustfs-consistency", "x-rustfs-read-consistency", "x-rustfs-write-consistency"
 WEAK = {READ: "eventual", WRITE: "eventual"}
@@ -26,12 +29,13 @@ SETTINGS = {
 
 @pytest.fixture(scope="module")
 def trio(workspace):
-    """Node 1 allows no old permissions, and writes eventually by default. Node 2 allows an hour, and node 3 a second."""
+    """Node 1 allows no old permissions, node 2 an hour, and node 3 a second. Nodes 1 and 2 have weak defaults."""
     cluster = Cluster(workspace / "levels", proxied=True)
     key = workspace / "levels.key"
     key.write_text("0123456789abcdef" * 4)
     key.chmod(0o600)
-    own = [{"write_consistency": "eventual"}, {"max_permission_age_ms": 3_600_000}, {"max_permission_age_ms": 1000}]
+    lenient = {"max_permission_age_ms": 3_600_000, "read_consistency": "eventual", "write_consistency": "eventual"}
+    own = [{"write_consistency": "eventual"}, lenient, {"max_permission_age_ms": 1000}]
     with contextlib.closing(cluster):
         for node, settings in zip(cluster.nodes, own, strict=True):
             node.address = ("127.0.0.1", node.s3_port)
@@ -101,13 +105,54 @@ def test_a_user_gets_the_level_that_the_permission_age_allows(trio):
     assert strict.status()["consistency"] == {"read": "linearizable", "write": "eventual", "max_permission_age_ms": 0}
 
 
+def test_a_form_upload_is_strong(trio):
+    form = make_client(trio.node(1)).generate_presigned_post("cors", "form")
+    assert requests.post(form["url"], form["fields"], files={"file": b"x"}, timeout=60).headers[LEVEL] == "strong"
+
+
+def test_an_anonymous_caller_can_opt_out_of_weak_defaults(trio):
+    node = trio.node(2)
+    s3 = make_client(node)
+    s3.create_bucket(Bucket="public")
+    allow = {"Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::public/*"}
+    s3.put_bucket_policy(Bucket="public", Policy=json.dumps({"Version": "2012-10-17", "Statement": allow}))
+    assert raw(node, "PUT", "/public/k", {WRITE: "strong"}, sign=False).headers[LEVEL] == "strong"
+    assert raw(node, "GET", "/public/k", {READ: "linearizable"}, sign=False).headers[LEVEL] == "linearizable"
+    assert raw(node, "GET", "/public/k", sign=False).headers[LEVEL] == "bounded=3600000"
+
+
+def test_a_migration_does_not_inherit_weak_defaults(trio, server, s3, bucket):
+    def weak_requests():
+        return [line for line in node.admin("/metrics")[1].splitlines() if line.startswith("rustfs_metadata_weak_requests")]
+
+    node = trio.node(2)
+    s3.put_object(Bucket=bucket, Key="k", Body=b"text")
+    access, secret = USERS["root"]
+    keys = {"RUSTFS_ACCESS_KEY": access, "RUSTFS_SECRET_KEY": secret, "RUSTFS_FROM_ACCESS_KEY": access, "RUSTFS_FROM_SECRET_KEY": secret}
+    before = weak_requests()
+    run = rustfs_admin("migrate", "--from", server.s3_url, "--to", node.s3_url, "--bucket", bucket, environment=keys)
+    assert run.code == 0, run
+    assert before
+    assert weak_requests() == before
+
+
+@pytest.mark.long
+def test_a_write_outwaits_permissions_that_are_too_old(workspace):
+    with contextlib.closing(Cluster(workspace / "brief", proxied=True, replication={"max_permission_age_ms": 1})) as cluster:
+        s3 = make_client(cluster.start().node(1))
+        s3.create_bucket(Bucket="logs", ObjectOwnership="ObjectWriter")
+        s3.meta.events.register("before-sign.s3", lambda request, **_: request.headers.add_header(WRITE, "eventual"))
+        cluster.proxy.apply([{"from": 1, "to": other, "delay_ms": [20, 20]} for other in (2, 3)])
+        assert s3.put_object(Bucket="logs", Key="k", Body=bytes(2 << 20))["ETag"]
+
+
 def test_a_node_that_is_behind_acknowledges_only_what_is_stored(trio):
     leader = trio.wait_for_leader()
     far = next(node for node in trio.nodes[1:] if node is not leader)
     s3, user = make_client(leader), make_user(leader, "leaver", {"Action": "s3:*"})
     for name in ("secret", "denied"):
         s3.create_bucket(Bucket=name)
-    assert level(far, "HEAD", "/denied", {}, user)[0] == 200
+    assert level(far, "HEAD", "/denied", {READ: "linearizable"}, user)[0] == 200
     trio.proxy.apply([{"from": leader.number, "to": far.number, "delay_ms": [200, 200]}])
     try:
         SETTINGS["encryption"](s3, "secret")

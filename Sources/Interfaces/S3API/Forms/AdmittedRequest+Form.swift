@@ -47,13 +47,13 @@ extension AdmittedRequest {
             if let value = request.headers.first(name: name) { headers.add(name: name, value: value) }
         }
         if let date = form["x-amz-date"] { headers.add(name: "x-amz-date", value: date) }
-        let consistency = try S3Consistency([:], isAnonymous: identity.isAnonymous, defaults: configuration.levels)
+        // Always strong: a form cannot opt out of a weak default, and the page that it redirects to expects the object.
         self.request = S3Request(
             operation: .putObject, method: request.method, bucket: target.bucket, key: Array(key.utf8), query: S3Query(),
             host: request.headers.first(name: "host"), headers: headers, identity: identity, body: .none, requestID: requestID,
             nowMilliseconds: now,
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
-            eventLoop: request.eventLoop, read: consistency.read, write: consistency.write)
+            eventLoop: request.eventLoop)
         self.request.facts.origin.tlsVersion = request.tlsVersion?.rawValue
     }
 }

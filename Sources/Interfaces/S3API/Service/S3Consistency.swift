@@ -38,8 +38,12 @@ struct S3Consistency {
                     "The value must be a revision, or 0 for no object.", name: RevisionHeader.condition, value: value)
             }
         }
-        // What costs others something is for those who are known.
-        if isAnonymous { return }
+        // Anonymous callers may only opt out of weak defaults.
+        if isAnonymous {
+            if headers.first(name: Self.writeHeader) == "strong" { write = .strong }
+            if headers.first(name: Self.readHeader) == "linearizable" { read.consistency = .linearizable }
+            return
+        }
         if let value = headers.first(name: Self.readHeader) { read.consistency = try Self.readConsistency(value) }
         if let value = headers.first(name: Self.minimumIndexHeader) {
             guard let index = UInt64(value) else {
