@@ -257,7 +257,7 @@ class Answers(Iterator[Answer], Generic[Answer]):
         self.node = node
         self.level: str | None = None
         self._call, self._progress, self._patience = call, progress or _Progress(), patience
-        self._is_late = False
+        self._is_late = self.is_over = False
         self._first: Answer | None = self._read(now() + timeout)
 
     def __next__(self) -> Answer:
@@ -283,7 +283,7 @@ class Answers(Iterator[Answer], Generic[Answer]):
         finally:
             self.node.alarms.clear(self._give_up)
         if answer is None:
-            self.level = _level(self._call)
+            self.level, self.is_over = _level(self._call), True
         return answer
 
     def _give_up(self) -> None:

@@ -39,6 +39,13 @@ def strong_level(request: Message) -> str | None:
     return None if getattr(request, "consistency", m.STRONG) else "strong"
 
 
+def unreported_level(request: Message) -> str | None:
+    """What a finished call got if its node named no level. A node that accepts `CONFIGURED` names every weak one."""
+    if read := getattr(request, "read", None):
+        return "linearizable" if read.consistency == m.ReadOptions.CONFIGURED else None
+    return "strong" if getattr(request, "consistency", None) == m.CONFIGURED else None
+
+
 def _unsupported(feature: str, version: int) -> Unsupported:
     return Unsupported(
         f"This cluster does not support {feature} yet. Upgrade all of its nodes, so that it reaches cluster version {version}.",
@@ -96,7 +103,7 @@ class Nodes:
         if is_read or not strong:
             response, level = self.ask(
                 lambda node, rest: node.unary_with_level(name, request, answer, self.admit(request, node, rest), is_read), timeout)
-            return response, strong or level
+            return response, strong or level or unreported_level(request)
         return self.write(request, lambda node, rest, headers: node.unary(name, request, answer, rest, False, headers), timeout), strong
 
     def stream(self, name: str, request: Message, answer: type[Answer], timeout: float | None = None) -> Answers[Answer]:

@@ -13,7 +13,7 @@ from google.protobuf.message import Message
 
 from ._clock import now, until
 from ._generated import metadata_pb2 as m
-from ._nodes import Nodes, strong_level
+from ._nodes import Nodes, strong_level, unreported_level
 from .errors import MetadataError, Unauthenticated, Unavailable
 from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, body_of, time_of
 
@@ -32,6 +32,7 @@ class _Stream(Iterator[Item], Generic[Item, Answer]):
         """`timeout` limits each wait for the cluster, and `deadline` all of them."""
         self._nodes, self._name, self._answer = nodes, name, answer
         self._timeout, self._deadline, self._strong_level = nodes.seconds(timeout), deadline, strong_level(request)
+        self._unreported_level = unreported_level(request)
         self._is_closed = False
         self._answers = nodes.stream(name, request, answer, until(self._next_deadline()))
 
@@ -74,7 +75,7 @@ class _Read(_Stream[Item, Answer]):
     @property
     def consistency(self) -> str | None:
         """As `ObjectInfo.consistency`. A weaker level than linearizable is known only when the iteration is over."""
-        return self._strong_level or self._answers.level
+        return self._strong_level or self._answers.level or (self._unreported_level if self._answers.is_over else None)
 
 
 class _Listing(_Read[Item, Page]):
