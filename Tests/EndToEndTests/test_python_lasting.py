@@ -133,6 +133,29 @@ def test_watches_leases_and_locks_outlive_their_keys(server, client, bucket):
             next(watch)
 
 
+def test_standbys_and_observers_wait_for_keys_that_come_late(server, bucket, pool):
+    iam, keys, fetches = make_client(server, "root", "iam"), [make_user(server, bucket, {"Action": "s3:*"})], []
+
+    def provide():
+        fetches.append(keys[-1])
+        return r.Credentials(*keys[-1])
+
+    with r.Client([server.grpc_address], credentials=provide, timeout=60) as late:
+        leaders = late.election(bucket, "l").observe()
+        assert late.supports_coordination() and next(leaders) is None
+        new = iam.create_access_key(UserName=bucket)["AccessKey"]
+        iam.delete_access_key(UserName=bucket, AccessKeyId=keys[0][0])
+        standby, observer = pool.submit(late.election(bucket, "l", ttl=600).campaign, b"late"), pool.submit(next, leaders)
+        wait_until(lambda: standby.done() or len(fetches) > 2, 20, "the old keys are provided again")
+        keys.append((new["AccessKeyId"], new["SecretAccessKey"]))
+        assert standby.result(20) and observer.result(20).value == b"late"
+        # Keys that are never replaced end the wait.
+        iam.delete_access_key(UserName=bucket, AccessKeyId=keys[1][0])
+        late._nodes.timeout = 1
+        for call in [pool.submit(late.lock(bucket, "other").acquire), pool.submit(next, leaders)]:
+            assert isinstance(call.exception(20), r.Unauthenticated)
+
+
 def test_new_credentials_come_early_but_not_into_a_retry(server, relay, bucket):
     soon = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
     given = [r.Credentials(*USERS["root"], expires=soon), r.Credentials(*USERS["bob"])]

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 from ._clock import now, until
 from ._contenders import POLL_SECONDS, Entry, Queues
 from ._generated import metadata_pb2 as m
+from ._nodes import Nodes
 from ._queue import PAUSE_SECONDS, is_contender
-from .errors import LockLost, OutcomeUnknown, PositionLost, Unavailable
+from .errors import LockLost, OutcomeUnknown, PositionLost, Unauthenticated, Unavailable
 from .lease import Lease, check_ttl
 from .streams import Listing, Watch
 from .transaction import Transaction
@@ -23,6 +24,21 @@ if TYPE_CHECKING:
 
 # How long after its timeout a waiter may take to leave the queue.
 _GRACE_SECONDS = 1.0
+
+
+class _KeyWait:
+    """Gives a provider the client's timeout to replace refused keys, since a secret store may lag behind a rotation."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self._nodes, self._ends = nodes, math.inf
+
+    def reset(self) -> None:
+        self._ends = math.inf
+
+    def pause(self) -> bool:
+        """Returns whether to try again."""
+        self._ends = min(self._ends, now() + self._nodes.timeout)
+        return self._nodes.keys.can_renew and now() < self._ends and not self._nodes.closed.wait(PAUSE_SECONDS)
 
 
 class _Contender:
@@ -97,6 +113,7 @@ class _Contender:
 
     def _contend(self, value: bytes, deadline: float, limit: float) -> Entry | None:
         """Waits for others until `deadline`, and for the cluster until `limit`. After losing its entry it joins again, at the end."""
+        new_keys = _KeyWait(self._nodes)
         while True:
             if self._lease:
                 self._lease.check()
@@ -104,6 +121,7 @@ class _Contender:
             entry = self._queues.join(self.bucket, self._prefix, limit)
             try:
                 entry.put(value, self._lease or self._queues.lease(entry.queue, self._ttl, limit), limit)
+                new_keys.reset()
                 if has_won := entry.wait(deadline, limit):
                     return entry
                 if entry.revision and now() >= deadline:
@@ -112,6 +130,10 @@ class _Contender:
                 seconds_to_leave = 0
                 # A client that has never reached its cluster probably has the wrong endpoints.
                 if now() >= deadline or not self._nodes.is_coordinated or self._nodes.closed.wait(PAUSE_SECONDS):
+                    raise
+            except Unauthenticated:
+                seconds_to_leave = 0
+                if now() >= deadline or not self._nodes.is_coordinated or not new_keys.pause():
                     raise
             finally:
                 if not has_won:
@@ -200,9 +222,11 @@ class Election(_Contender):
 
         It waits through outages, and ends when the client is closed."""
         told: list[Leader | None] = []
+        new_keys = _KeyWait(self._nodes)
         while not self._nodes.closed.is_set():
             try:
                 leader, position = self._read()
+                new_keys.reset()
                 if told != [leader]:
                     told = [leader]
                     yield leader
@@ -213,6 +237,9 @@ class Election(_Contender):
                             break
             except (Unavailable, PositionLost):
                 self._nodes.closed.wait(PAUSE_SECONDS)
+            except Unauthenticated:
+                if not (told and new_keys.pause()) and not self._nodes.closed.is_set():
+                    raise
             except ValueError:
                 if not self._nodes.closed.is_set():
                     raise
