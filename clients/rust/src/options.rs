@@ -33,9 +33,10 @@ impl ReadConsistency {
         Some(proto::ReadOptions { consistency: level.into(), max_staleness_ms, min_index })
     }
 
-    /// The level that the node has named, or else the requested one.
+    /// A node names the level only if a weak one was requested or configured. Earlier releases name none, and refuse `Configured`.
     pub(crate) fn granted(self, level: Option<&str>) -> Self {
         match level {
+            None if self == Self::Configured => Self::Linearizable,
             Some("linearizable") => Self::Linearizable,
             Some("eventual") => Self::Eventual,
             _ => level
@@ -66,9 +67,10 @@ impl WriteConsistency {
         })
     }
 
-    /// The level that the node has named, or else the requested one.
+    /// A node names the level only if a weak one was requested or configured. Earlier releases name none, and refuse `Configured`.
     pub(crate) fn granted(self, level: Option<&str>) -> Self {
         match level {
+            None if self == Self::Configured => Self::Strong,
             Some("strong") => Self::Strong,
             Some("eventual") => Self::Eventual,
             _ => self,
