@@ -10,7 +10,6 @@ import subprocess
 
 import boto3
 import pytest
-
 from support.certificates import Certificate
 from support.cluster import Cluster
 from support.server import ROOT, USERS, Server, write_configuration
