@@ -56,3 +56,5 @@ def test_an_archived_object_is_restored_at_once(server, s3, bucket):
     assert error_of(lambda: restore("GLACIER_IR"))[:2] == (403, "InvalidObjectState")
     assert error_of(lambda: restore("missing"))[:2] == (404, "NoSuchKey")
     assert raw(server, "POST", f"/{bucket}/GLACIER?restore", sign=False).code == "AccessDenied"
+    elsewhere = {"OutputLocation": {"S3": {"BucketName": bucket, "Prefix": "restored/"}}}
+    assert error_of(lambda: s3.restore_object(Bucket=bucket, Key="GLACIER", RestoreRequest=elsewhere))[1] == "NotImplemented"

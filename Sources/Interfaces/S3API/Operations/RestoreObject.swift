@@ -13,9 +13,10 @@ extension S3Operations {
     /// RestoreObject. Its `200` is what AWS answers for an object that is already restored.
     func restoreObject(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         let isQuery = try await document(of: request, root: "RestoreRequest", byteCountMax: 64 << 10) {
-            document throws(S3Error) -> Bool in document.value("Type") == "SELECT"
+            document throws(S3Error) -> Bool in
+            document.value("Type") == "SELECT" || document.child("OutputLocation")?.child("S3") != nil
         }
-        if isQuery == true { throw .notImplemented(operation: "RestoreObject of the type SELECT") }
+        if isQuery == true { throw .notImplemented(operation: "RestoreObject with SELECT or an OutputLocation") }
         let info = try await objects.objectInfo(request.facts)
         guard isArchive(info.attributes.storageClass) else {
             throw S3Error(
