@@ -359,6 +359,7 @@ def peak_bytes(*arguments):
     return int(peak)
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_what_is_written(own_cluster):
     cluster = own_cluster(1)
     node = start(cluster, local(cluster))

@@ -134,6 +134,7 @@ def test_a_node_that_falls_behind_is_not_ready_until_it_catches_up(own_sites, di
     cluster.wait_until_ready()
 
 
+@pytest.mark.long
 def test_a_leader_with_a_slow_disk_steps_aside_once(own_sites, haproxy, disk):
     cluster = own_sites(raft=CALM)
     slow = cluster.node(1)

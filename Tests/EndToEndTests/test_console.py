@@ -457,6 +457,7 @@ def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path)
     console.sees(re.compile(r"Last good backup: \d+ minutes? ago"))
 
 
+@pytest.mark.long
 def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, tmp_path):
     cluster = own_cluster(**CALM).start()
     leader = cluster.wait_for_leader()

@@ -122,6 +122,7 @@ def use(cluster):
         assert client.request("PUT", "/x").status == 400
 
 
+@pytest.mark.long
 def test_the_rules_are_what_promtool_takes_and_do_what_they_say():
     for command in (["check", "rules", RULES], ["test", "rules", *RULES.parent.glob("*.test.yaml")]):
         done = subprocess.run(["promtool", *command], capture_output=True, text=True)
@@ -216,6 +217,7 @@ def test_what_clients_send_does_not_make_series_without_end(cluster):
     assert len(series) < 40, series
 
 
+@pytest.mark.long
 def test_a_real_prometheus_scrapes_and_calls_when_the_quorum_dies(cluster, prometheus):
     use(cluster)
     wait_until(lambda: prometheus.values("sum(up)") == [3.0], 30, lambda: prometheus.values("up"))

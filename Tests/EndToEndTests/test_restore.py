@@ -223,6 +223,7 @@ def test_members_that_come_later_need_no_file(own_cluster):
     expect(cluster.nodes, contents)
 
 
+@pytest.mark.long
 def test_nodes_killed_at_any_time_leave_one_state_or_the_other(own_cluster):
     """Never a mixture, never different ones, and what was begun ends."""
     cluster = own_cluster(3, replication={**TIDY, "request_timeout_ms": 20000}).start()

@@ -335,6 +335,7 @@ def test_a_promotion_continues_after_crashes_and_without_a_dead_survivor(own_sit
     assert request(dead, "GET", "/docs/after").body == b"after"
 
 
+@pytest.mark.long
 def test_survivors_take_their_metadata_back_if_the_founder_dies_before_they_have_its_state(own_sites):
     cluster, founder, others = interrupted_promotion(own_sites)
     crash_and_start(founder)
@@ -409,6 +410,7 @@ def test_a_promotion_that_is_given_up_leaves_the_old_cluster_alone(own_sites):
 
 
 @pytest.mark.parametrize("is_found", [True, False])
+@pytest.mark.long
 def test_a_restore_in_the_log_is_given_up_only_if_no_survivor_has_its_file(own_sites, is_found):
     cluster = own_sites({"east": 1}, standby={"west": 2}).start()
     old, founder, other = cluster.nodes

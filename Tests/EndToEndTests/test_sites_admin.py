@@ -156,6 +156,7 @@ def test_tenants_are_named_only_to_administrators(sites):
     assert "nightly" not in json.dumps(get(node, "/tenants"))
 
 
+@pytest.mark.long
 def test_the_console_draws_sites_and_steers_the_autopilot(planned, console):
     node = planned.nodes[0]
     trust = {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": "*"}}}

@@ -41,6 +41,7 @@ def expect(node, *codes, able=False):
     wait_until(lambda: seen() == (codes, able), 60, seen)
 
 
+@pytest.mark.long
 def test_a_wrong_or_missing_keyring_key_is_shown_and_does_not_block_a_promotion(cluster, tmp_path):
     old, new = new_key("main"), new_key("main")
     rings = [tmp_path / "east", tmp_path / "west"]
