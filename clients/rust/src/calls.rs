@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::io;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use tokio::time::{sleep_until, timeout_at, Instant};
 
 use crate::body::Upload;
 use crate::nodes::Feature;
-use crate::transport::{Call, Received};
+use crate::transport::{Call, Channel, Received};
 use crate::{Client, Credentials, Error, ErrorKind, Result};
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(50);
@@ -178,29 +179,38 @@ impl Attempts<'_> {
 
     async fn at_current_node(&mut self, request: &mut Request, credentials: &Credentials) -> Result<Response> {
         let client = self.client;
-        let (endpoint, is_member) = client.nodes().current();
+        let endpoint = client.nodes().current();
         let mut visit = Visit { client, endpoint: &endpoint, was_served: false };
+        let channel = within(self.deadline, &endpoint, client.shared.transport.channel(&endpoint)).await.map_err(Error::without_effect)?;
+        let is_member = client.nodes().is_member(&endpoint, channel.is_checked().load(Relaxed));
         let needs = request.needs;
         let missing = || needs.filter(|&feature| !client.nodes().has(feature));
         if !is_member || missing().is_some() {
-            let features = match Box::pin(self.exchange(&endpoint, &mut Request::features(), credentials)).await {
+            let features = match Box::pin(self.exchange(&endpoint, &channel, &mut Request::features(), credentials)).await {
                 Ok(response) => response.first()?,
                 Err(error) if !is_member => return Err(error.with_kind(ErrorKind::Unavailable)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => Default::default(),
                 Err(error) => return Err(error),
             };
             client.nodes().learn(&endpoint, features)?;
+            channel.is_checked().store(true, Relaxed);
             if let Some(feature) = missing() {
                 return Err(feature.missing());
             }
         }
-        let result = self.exchange(&endpoint, request, credentials).await;
+        let result = self.exchange(&endpoint, &channel, request, credentials).await;
         visit.was_served = !matches!(result.as_ref().map_err(Error::kind), Err(ErrorKind::Unavailable | ErrorKind::OutcomeUnknown));
         result
     }
 
-    async fn exchange(&mut self, endpoint: &Arc<str>, request: &mut Request, credentials: &Credentials) -> Result<Response> {
-        let mut response = self.open(endpoint, request, credentials).await.map_err(Error::without_effect)?;
+    async fn exchange(
+        &mut self,
+        endpoint: &Arc<str>,
+        channel: &Arc<dyn Channel>,
+        request: &mut Request,
+        credentials: &Credentials,
+    ) -> Result<Response> {
+        let mut response = self.open(endpoint, channel, request, credentials).await.map_err(Error::without_effect)?;
         // When sending fails, the node has usually answered already, and its answer says more.
         let is_open = response.send(request.message.clone(), request.upload.is_none(), self.deadline).await.is_ok();
         let is_complete = match &mut request.upload {
@@ -223,7 +233,13 @@ impl Attempts<'_> {
         Err(if may_have_effect { error } else { error.without_effect() })
     }
 
-    async fn open(&self, endpoint: &Arc<str>, request: &mut Request, credentials: &Credentials) -> Result<Response> {
+    async fn open(
+        &self,
+        endpoint: &Arc<str>,
+        channel: &Arc<dyn Channel>,
+        request: &mut Request,
+        credentials: &Credentials,
+    ) -> Result<Response> {
         let (sent, number) = (Instant::now(), (self.number > 0).then(|| self.number.to_string()));
         let mut headers = credentials.headers();
         if request.mode == Mode::Write {
@@ -231,7 +247,7 @@ impl Attempts<'_> {
             headers.extend(number.as_deref().map(|number| ("x-rustfs-attempt", number)));
         }
         let path = ["/rustfs.metadata.v1.Metadata/", request.method].concat();
-        let call = within(self.deadline, endpoint, self.client.shared.transport.open(endpoint, &path, &headers)).await?;
+        let call = within(self.deadline, endpoint, channel.clone().open(&path, &headers)).await?;
         Ok(Response { endpoint: endpoint.clone(), sent, level: None, messages: Vec::new(), call })
     }
 

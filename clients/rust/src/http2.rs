@@ -17,7 +17,7 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::task::Task;
-use crate::transport::{Call, Received, Transport};
+use crate::transport::{Call, Channel, Received, Transport};
 
 /// A node allows 100, and counts cancelled calls until their work has ended.
 const CALLS_PER_CONNECTION: usize = 90;
@@ -52,20 +52,20 @@ impl Http2 {
         Ok(Self { tls: Some(crate::tls::connector(authorities)?), ..self })
     }
 
-    async fn connection(&self, endpoint: &str) -> io::Result<(Arc<Connection>, SendRequest<Bytes>)> {
+    async fn connection(&self, endpoint: &str) -> io::Result<Arc<Connection>> {
         let pool = self.pools.lock().unwrap().entry(endpoint.to_owned()).or_default().clone();
         let mut pool = pool.lock().await;
         pool.retain(|connection| !connection.driver.is_finished());
-        // The pool holds one reference, and each call another.
+        // The pool holds one reference, and each slot another.
         while let Some(index) = pool.iter().position(|connection| Arc::strong_count(connection) <= CALLS_PER_CONNECTION) {
             match pool[index].sender.clone().ready().await {
-                Ok(sender) => return Ok((pool[index].clone(), sender)),
+                Ok(_) => return Ok(pool[index].clone()),
                 Err(_) => pool.remove(index),
             };
         }
         let connection = Arc::new(Box::pin(self.connect(endpoint)).await?);
         pool.push(connection.clone());
-        Ok((connection.clone(), connection.sender.clone()))
+        Ok(connection)
     }
 
     async fn connect(&self, endpoint: &str) -> io::Result<Connection> {
@@ -73,12 +73,12 @@ impl Http2 {
         socket.set_nodelay(true)?;
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.tls {
-            return self.handshake(Box::new(crate::tls::connect(tls, endpoint, socket).await?), "https").await;
+            return self.handshake(Box::new(crate::tls::connect(tls, endpoint, socket).await?), format!("https://{endpoint}")).await;
         }
-        self.handshake(Box::new(socket), "http").await
+        self.handshake(Box::new(socket), format!("http://{endpoint}")).await
     }
 
-    async fn handshake(&self, socket: Box<dyn Socket>, scheme: &'static str) -> io::Result<Connection> {
+    async fn handshake(&self, socket: Box<dyn Socket>, origin: String) -> io::Result<Connection> {
         let (sender, mut connection) = h2::client::Builder::new()
             .enable_push(false)
             .initial_window_size(STREAM_WINDOW_BYTES)
@@ -102,15 +102,30 @@ impl Http2 {
                 _ = silence => {}
             }
         });
-        Ok(Connection { sender, scheme, activity: Arc::downgrade(&activity), driver })
+        Ok(Connection { sender, origin, is_checked: AtomicBool::new(false), activity: Arc::downgrade(&activity), driver })
     }
 }
 
 #[async_trait]
 impl Transport for Http2 {
-    async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
-        let (connection, mut sender) = timeout(self.failover_timeout * 2 / 3, self.connection(endpoint)).await.map_err(|_| silent())??;
-        let mut request = http::Request::post(format!("{}://{endpoint}{path}", connection.scheme));
+    async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
+        let connection = timeout(self.failover_timeout * 2 / 3, self.connection(endpoint)).await.map_err(|_| silent())??;
+        Ok(Arc::new(Slot(connection)))
+    }
+}
+
+/// The room for one call on a connection.
+struct Slot(Arc<Connection>);
+
+#[async_trait]
+impl Channel for Slot {
+    fn is_checked(&self) -> &AtomicBool {
+        &self.0.is_checked
+    }
+
+    async fn open(self: Arc<Self>, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
+        let mut sender = self.0.sender.clone();
+        let mut request = http::Request::post([self.0.origin.as_str(), path].concat());
         for &(name, value) in [("content-type", "application/grpc"), ("te", "trailers")].iter().chain(headers) {
             let mut value = http::HeaderValue::from_str(value)
                 .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, format!("{name} contains a control character")))?;
@@ -119,8 +134,8 @@ impl Transport for Http2 {
             request = request.header(name, value);
         }
         let (response, output) = sender.send_request(request.body(()).map_err(io::Error::other)?, false).map_err(io::Error::other)?;
-        let activity = connection.activity.upgrade().ok_or_else(silent)?;
-        Ok(Box::new(Stream { output, response, input: None, buffer: BytesMut::new(), activity, _connection: connection }))
+        let activity = self.0.activity.upgrade().ok_or_else(silent)?;
+        Ok(Box::new(Stream { output, response, input: None, buffer: BytesMut::new(), activity, _slot: self }))
     }
 }
 
@@ -129,7 +144,8 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
 
 struct Connection {
     sender: SendRequest<Bytes>,
-    scheme: &'static str,
+    origin: String,
+    is_checked: AtomicBool,
     activity: std::sync::Weak<Activity>,
     driver: Task,
 }
@@ -178,7 +194,7 @@ struct Stream {
     input: Option<RecvStream>,
     buffer: BytesMut,
     activity: Arc<Activity>,
-    _connection: Arc<Connection>,
+    _slot: Arc<Slot>,
 }
 
 #[async_trait]

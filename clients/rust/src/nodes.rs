@@ -61,9 +61,14 @@ impl Nodes {
         self.learns_members
     }
 
-    /// The node to call, and whether it is known to belong to the cluster. A learned address may have been reused.
-    pub fn current(&self) -> (Arc<str>, bool) {
-        (self.endpoints[self.current].clone(), self.current < self.configured_count || self.is_confirmed)
+    pub fn current(&self) -> Arc<str> {
+        self.endpoints[self.current].clone()
+    }
+
+    /// Whether the node is known to belong to the cluster. A learned address may have been reused since the previous connection.
+    pub fn is_member(&self, endpoint: &Arc<str>, is_connection_checked: bool) -> bool {
+        self.endpoints[..self.configured_count].contains(endpoint)
+            || is_connection_checked && self.is_confirmed && self.endpoints[self.current] == *endpoint
     }
 
     /// Moves on, unless another call has done so already.

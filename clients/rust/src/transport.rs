@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::sync::atomic::AtomicBool;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -11,10 +13,20 @@ pub use crate::http2::Http2;
 /// Carries gRPC calls. It must not retry them, and should fail those whose node has stopped answering.
 #[async_trait]
 pub trait Transport: Send + Sync + 'static {
-    /// Starts a call at `endpoint`, which is `host:port`, without waiting for the response.
+    /// Finds or makes a connection to `endpoint`, which is `host:port`, with room for another call.
     ///
     /// An error of the kind `InvalidData` means that waiting will not help, as with an untrusted certificate.
-    async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>>;
+    async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>>;
+}
+
+/// Carries one call at a time. It must never reconnect, because the address may have passed to another cluster.
+#[async_trait]
+pub trait Channel: Send + Sync {
+    /// A flag that all channels of one connection share. It starts as false, and the client sets it once it has checked the cluster id.
+    fn is_checked(&self) -> &AtomicBool;
+
+    /// Starts a call, without waiting for the response.
+    async fn open(self: Arc<Self>, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>>;
 }
 
 /// One call. Dropping it must reset the stream rather than end it, or the server would store half of an upload.

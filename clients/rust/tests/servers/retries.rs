@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::Arc;
 
-use rustfs_metadata_client::transport::{Call, Http2, Received, Transport};
+use rustfs_metadata_client::transport::{Call, Channel, Http2, Received, Transport};
 
 use crate::*;
 
@@ -12,12 +12,24 @@ use crate::*;
 type Fault = Arc<dyn Fn(&str, &mut Received) -> bool + Send + Sync>;
 
 struct Faulty(Http2, Fault);
+struct FaultyChannel(Arc<dyn Channel>, Fault);
 struct FaultyCall(Box<dyn Call>, Fault, String);
 
 #[async_trait]
 impl Transport for Faulty {
-    async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
-        Ok(Box::new(FaultyCall(self.0.open(endpoint, path, headers).await?, self.1.clone(), path.rsplit('/').next().unwrap().into())))
+    async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
+        Ok(Arc::new(FaultyChannel(self.0.channel(endpoint).await?, self.1.clone())))
+    }
+}
+
+#[async_trait]
+impl Channel for FaultyChannel {
+    fn is_checked(&self) -> &AtomicBool {
+        self.0.is_checked()
+    }
+
+    async fn open(self: Arc<Self>, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
+        Ok(Box::new(FaultyCall(self.0.clone().open(path, headers).await?, self.1.clone(), path.rsplit('/').next().unwrap().into())))
     }
 }
 
@@ -136,28 +148,32 @@ async fn a_field_that_an_older_cluster_would_ignore_is_not_sent() -> Result<()> 
 
 #[tokio::test]
 async fn a_learned_address_of_another_cluster_gets_no_write() -> Result<()> {
-    /// Once the flag is set, the configured node is down, and the addresses of the others lead to the stranger.
-    struct Reused(Http2, [String; 2], Arc<AtomicBool>);
+    /// Once there is a target, the configured node is down, and the addresses of the others lead to the target.
+    struct Reused(Http2, String, tokio::sync::watch::Receiver<Option<String>>);
 
     #[async_trait]
     impl Transport for Reused {
-        async fn open(&self, endpoint: &str, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
-            let [configured, stranger] = &self.1;
-            match self.2.load(SeqCst) {
-                false => self.0.open(configured, path, headers).await,
-                true if endpoint == configured => Err(io::ErrorKind::ConnectionRefused.into()),
-                true => self.0.open(stranger, path, headers).await,
+        async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
+            let target = self.2.borrow().clone();
+            match target {
+                None => self.0.channel(&self.1).await,
+                Some(_) if endpoint == self.1 => Err(io::ErrorKind::ConnectionRefused.into()),
+                Some(target) => self.0.channel(&target).await,
             }
         }
     }
 
-    let (configured, stranger) = (ask("cluster").await.remove(0), with_bucket("foreign").await?);
-    let is_reused = Arc::new(AtomicBool::new(false));
-    let transport = Reused(Http2::new(60 * SECOND), [configured.clone(), stranger.endpoints().remove(0)], is_reused.clone());
-    let client = Client::builder([configured], root()).transport(transport, false).build()?;
+    let (nodes, stranger) = (ask("cluster").await, with_bucket("foreign").await?);
+    let (target, targets) = tokio::sync::watch::channel(None);
+    let client =
+        Client::builder(&nodes[..1], root()).transport(Reused(Http2::new(60 * SECOND), nodes[0].clone(), targets), false).build()?;
     client.create_bucket("foreign").await?;
     until(|| client.endpoints().len() == 3).await;
-    is_reused.store(true, SeqCst);
+    target.send_replace(Some(nodes[1].clone()));
+    client.put_object("foreign", "ours", "".into(), default()).await?;
+
+    // No call has failed at the current address, so only the new connection gives a reason to check it again.
+    target.send_replace(stranger.endpoints().pop());
     assert_eq!(kind(client.with_timeout(SECOND / 2).put_object("foreign", "k", "".into(), default()).await), ErrorKind::Unavailable);
     assert!(keys(&stranger, "foreign").await?.is_empty());
     Ok(())
