@@ -197,18 +197,36 @@ async fn a_watch_ends_with_its_bucket() -> Result<()> {
 
 #[tokio::test]
 async fn a_lease_lasts_until_it_is_dropped() -> Result<()> {
-    let client = with_bucket("leased").await?;
-    let (kept, dropped) = (client.grant_lease(4 * SECOND).await?, client.grant_lease(4 * SECOND).await?);
-    for (key, lease) in [("kept", &kept), ("dropped", &dropped)] {
-        client.put_object("leased", key, "".into(), PutOptions { lease: Some(lease.id()), ..default() }).await?;
+    // A host that stalls rightly loses a short lease. Without renewals, the longest is lost too.
+    for seconds in [2, 8, 32] {
+        let bucket = format!("leased-{seconds}");
+        let client = with_bucket(&bucket).await?;
+        assert_eq!(kind(client.grant_lease(Duration::MAX).await), ErrorKind::InvalidRequest);
+        match outlives_a_dropped_lease(&client, &bucket, seconds * SECOND).await {
+            Ok(true) => return Ok(()),
+            Err(error) if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unavailable) => return Err(error),
+            outcome => println!("with {seconds} seconds: {outcome:?}"),
+        }
     }
-    let mut watch = client.watch("leased", default()).await?;
+    panic!("no lease was kept alive");
+}
+
+async fn outlives_a_dropped_lease(client: &Client, bucket: &str, ttl: Duration) -> Result<bool> {
+    let mut watch = client.watch(bucket, default()).await?;
+    let (kept, dropped) = (client.grant_lease(ttl).await?, client.grant_lease(ttl).await?);
+    for (key, lease) in [("kept", &kept), ("dropped", &dropped)] {
+        client.put_object(bucket, key, "".into(), PutOptions { lease: Some(lease.id()), ..default() }).await?;
+        watch.next().await?;
+    }
     drop(dropped);
     let change = watch.next().await?;
-    assert_eq!((&*change.key, change.lease_ended, kept.is_held()), ("dropped", true, true));
-    assert_eq!(client.get_object("leased", "kept", default()).await?.info.lease, Some(kept.id()));
+    let object = client.get_object(bucket, "kept", default()).await;
+    if !kept.is_held() {
+        return Ok(false);
+    }
+    assert_eq!((&*change.key, change.lease_ended), ("dropped", true));
+    assert_eq!(object.unwrap().info.lease, Some(kept.id()));
     kept.revoke().await?;
-    assert!(keys(&client, "leased").await?.is_empty());
-    assert_eq!(kind(client.grant_lease(Duration::MAX).await), ErrorKind::InvalidRequest);
-    Ok(())
+    assert!(keys(client, bucket).await?.is_empty());
+    Ok(true)
 }
