@@ -34,7 +34,7 @@ impl Client {
             credentials: Box::new(credentials),
             timeout: Duration::from_secs(30),
             failover_timeout: Duration::from_secs(3),
-            learns_members: true,
+            learns_members: None,
             network: Network::Plain,
         }
     }
@@ -119,7 +119,7 @@ pub struct Builder {
     credentials: Box<dyn CredentialsProvider>,
     timeout: Duration,
     failover_timeout: Duration,
-    learns_members: bool,
+    learns_members: Option<bool>,
     network: Network,
 }
 
@@ -141,9 +141,10 @@ impl Builder {
         Self { failover_timeout, ..self }
     }
 
-    /// Whether the client also uses the endpoints that the cluster announces, as it does by default.
+    /// Whether the client also uses the endpoints that the cluster announces. By default it does so with TLS, or if one of
+    /// those is among the configured ones.
     pub fn learn_members(self, learns_members: bool) -> Self {
-        Self { learns_members, ..self }
+        Self { learns_members: Some(learns_members), ..self }
     }
 
     /// Uses TLS, and trusts only the certificates in this PEM text.

@@ -30,12 +30,13 @@ pub(crate) struct Nodes {
     /// The current node has named our cluster since the client moved to it.
     is_confirmed: bool,
     features: proto::GetFeaturesResponse,
-    learns_members: bool,
+    /// `None` until it is known that going to the members directly is safe.
+    learns_members: Option<bool>,
     uses_tls: bool,
 }
 
 impl Nodes {
-    pub fn new(endpoints: Vec<String>, learns_members: bool, uses_tls: bool) -> Result<Self> {
+    pub fn new(endpoints: Vec<String>, learns_members: Option<bool>, uses_tls: bool) -> Result<Self> {
         if endpoints.is_empty() {
             return Err(Error::invalid("at least one endpoint is required"));
         }
@@ -58,7 +59,7 @@ impl Nodes {
     }
 
     pub fn learns_members(&self) -> bool {
-        self.learns_members
+        self.learns_members != Some(false)
     }
 
     pub fn current(&self) -> Arc<str> {
@@ -92,7 +93,11 @@ impl Nodes {
         let current = self.endpoints[self.current].clone();
         self.is_confirmed = current == *source || self.is_confirmed && features.cluster_id == self.features.cluster_id;
         self.endpoints.truncate(self.configured_count);
-        for member in features.members.iter().filter(|member| self.learns_members && member.tls == self.uses_tls) {
+        // Without TLS, going around a proxy or a tunnel could expose the keys.
+        if self.uses_tls || features.members.iter().any(|member| self.endpoints.iter().any(|given| **given == member.endpoint)) {
+            self.learns_members.get_or_insert(true);
+        }
+        for member in features.members.iter().filter(|member| self.learns_members == Some(true) && member.tls == self.uses_tls) {
             let endpoint = Arc::from(&*member.endpoint);
             if is_endpoint(&endpoint) && !self.endpoints.contains(&endpoint) {
                 self.endpoints.push(endpoint);

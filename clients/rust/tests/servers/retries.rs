@@ -178,3 +178,24 @@ async fn a_learned_address_of_another_cluster_gets_no_write() -> Result<()> {
     assert!(keys(&stranger, "foreign").await?.is_empty());
     Ok(())
 }
+
+#[tokio::test]
+async fn the_client_goes_around_a_tunnel_only_if_asked() -> Result<()> {
+    struct Tunnel(Http2, String);
+
+    #[async_trait]
+    impl Transport for Tunnel {
+        async fn channel(&self, _: &str) -> io::Result<Arc<dyn Channel>> {
+            self.0.channel(&self.1).await
+        }
+    }
+
+    let node = ask("cluster").await.remove(0);
+    let builder = || Client::builder(["tunnel:1"], root()).transport(Tunnel(Http2::new(60 * SECOND), node.clone()), false);
+    let (asked, usual) = (builder().learn_members(true).build()?, builder().build()?);
+    asked.create_bucket("tunnel").await?;
+    until(|| asked.endpoints().len() == 4).await;
+    usual.put_object("tunnel", "k", "".into(), default()).await?;
+    assert_eq!(usual.endpoints(), ["tunnel:1"]);
+    Ok(())
+}
