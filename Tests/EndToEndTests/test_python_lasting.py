@@ -219,6 +219,24 @@ def test_only_members_of_the_same_cluster_are_used(scripted, monkeypatch):
     assert [node.calls.count("GetBucket") for node in nodes[1:]] == [0, 0, 1]
 
 
+def test_a_promoted_endpoint_wins_over_the_old_site_but_a_reused_address_does_not(scripted):
+    standby, old = nodes = [scripted(), scripted()]
+    for node in nodes:
+        node.belong("old", nodes)
+    with connect(standby) as client:
+        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 20, "the old site is learned")
+        standby.is_down = True
+        surveys = old.calls.count("GetFeatures")
+        wait_until(lambda: client.get_bucket("b") and old.calls.count("GetFeatures") > surveys + 3, 20, "surveys at the old site")
+        client.get_bucket("b")
+        stranger = m.Member(node_id=1, endpoint=standby.grpc_address)
+        standby.answers["GetFeatures"] = [m.GetFeaturesResponse(cluster_id="theirs", node_id=1, members=[stranger])]
+        standby.is_down = False
+        wait_until(lambda: client.endpoints == [old.grpc_address], 20, "the stranger is dropped")
+        standby.belong("new", [standby])
+        wait_until(lambda: client.endpoints == [standby.grpc_address], 20, "the promotion is followed")
+
+
 def test_a_proxy_is_bypassed_only_on_request_and_while_it_is_down(scripted):
     proxy, member = scripted(), scripted()
     for node in (proxy, member):

@@ -107,6 +107,15 @@ impl Response {
 }
 
 impl Client {
+    /// Asks one configured node, without moving the other calls there first.
+    pub(crate) async fn check_for_promotion(&self, endpoint: &Arc<str>) -> Result<()> {
+        let mut attempts = Attempts { client: self, deadline: Instant::now() + self.timeout, id: String::new(), number: 0 };
+        let credentials = attempts.credentials().await?;
+        let channel = within(attempts.deadline, endpoint, self.shared.transport.channel(endpoint)).await?;
+        let features = attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await?.first()?;
+        self.nodes().follow_promotion(endpoint, features)
+    }
+
     pub(crate) async fn call(&self, mut request: Request) -> Result<Response> {
         self.follow_members();
         let began = Instant::now();

@@ -1,5 +1,5 @@
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use crate::calls::{Mode, Request};
@@ -23,7 +23,7 @@ pub(crate) struct Shared {
     pub credentials: Box<dyn CredentialsProvider>,
     pub failover_timeout: Duration,
     nodes: Mutex<Nodes>,
-    member_task: OnceLock<Option<Task>>,
+    member_task: OnceLock<Option<[Task; 2]>>,
 }
 
 impl Client {
@@ -96,8 +96,21 @@ impl Client {
                     tokio::time::sleep(Duration::from_secs(seconds)).await;
                 }
             };
-            self.nodes().learns_members().then(|| Task::spawn(follow))
+            self.nodes().learns_members().then(|| [Task::spawn(follow), Task::spawn(Self::follow_promotions(Arc::downgrade(&self.shared)))])
         });
+    }
+
+    async fn follow_promotions(shared: Weak<Shared>) {
+        loop {
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            let Some(shared) = shared.upgrade() else { return };
+            let client = Self { timeout: shared.failover_timeout, shared };
+            let endpoints = client.nodes().abandoned();
+            for endpoint in endpoints {
+                // It is probably still down.
+                let _ = client.check_for_promotion(&endpoint).await;
+            }
+        }
     }
 
     async fn refresh_members(self) -> Result<()> {

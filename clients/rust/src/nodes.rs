@@ -1,5 +1,6 @@
 //! What the client knows about the cluster, and which node it uses. Nothing here does I/O.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use crate::{proto, Error, ErrorKind, Result};
@@ -30,6 +31,8 @@ pub(crate) struct Nodes {
     /// The current node has named our cluster since the client moved to it.
     is_confirmed: bool,
     features: proto::GetFeaturesResponse,
+    /// The id and endpoint of every member that our cluster has named. A promoted node keeps both.
+    seen: HashSet<(u64, String)>,
     /// `None` until it is known that going to the members directly is safe.
     learns_members: Option<bool>,
     uses_tls: bool,
@@ -49,6 +52,7 @@ impl Nodes {
             current: 0,
             is_confirmed: false,
             features: Default::default(),
+            seen: HashSet::new(),
             learns_members,
             uses_tls,
         })
@@ -106,8 +110,28 @@ impl Nodes {
         if self.endpoints.get(self.current) != Some(&current) {
             self.current = self.endpoints.iter().position(|endpoint| *endpoint == current).unwrap_or(0);
         }
+        if features.cluster_id != self.features.cluster_id {
+            self.seen.clear();
+        }
+        self.seen.extend(features.members.iter().map(|member| (member.node_id, member.endpoint.clone())));
         self.features = features;
         Ok(())
+    }
+
+    /// The configured endpoints, if the client has left them all for a learned one.
+    pub fn abandoned(&self) -> Vec<Arc<str>> {
+        self.endpoints[..if self.current < self.configured_count { 0 } else { self.configured_count }].to_vec()
+    }
+
+    /// Returns to a configured node if its answer shows that it was promoted. The old site may still accept writes.
+    pub fn follow_promotion(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
+        let own = features.members.iter().find(|member| member.node_id == features.node_id);
+        let was_ours = own.is_some_and(|own| self.seen.contains(&(own.node_id, own.endpoint.clone())));
+        if !was_ours || features.cluster_id == self.features.cluster_id {
+            return Ok(());
+        }
+        self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);
+        self.learn(source, features)
     }
 }
 

@@ -46,6 +46,8 @@ class Members:
         self._opened = weakref.WeakSet(self._given)
         self._lock = threading.RLock()
         self._cluster_id = ""
+        # The id and endpoint of every member that this cluster has named. A promoted node keeps both.
+        self._seen: set[tuple[int, str]] = set()
         self._pause, self._due = _PAUSE_SECONDS, math.inf
         self._resumes = 0.0
         reference = weakref.ref(self)
@@ -99,7 +101,8 @@ class Members:
             self._due, self._resumes = math.inf, now() + _PAUSE_SECONDS_MAX
             if self._cluster_id:
                 self._schedule(self._pause)
-                self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX)
+                # At a learned node, writes are lost for as long as a promotion goes unnoticed.
+                self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX if self.current in self._given else 2 * _PAUSE_SECONDS)
 
     def _survey(self) -> None:
         answers: dict[Node, m.GetFeaturesResponse] = {}
@@ -116,13 +119,17 @@ class Members:
 
         # Only an endpoint that the caller gave, and that is in use, says which cluster is meant. A promotion changes the id.
         current = self.current
+        if current not in self._given:
+            current = next((node for node in self._given if self._is_promoted(ask(node)) and node.is_serving()), current)
         if current in self._given and ask(current).cluster_id not in ("", self._cluster_id):
-            self._cluster_id = ask(current).cluster_id
-            self._use(self._given)
+            with self._lock:
+                self._cluster_id, self._seen = ask(current).cluster_id, set()
+                self.nodes, self.current = self._given, self.current if self.current in self._given else current
         learned = {node.endpoint: node for node in self.nodes if node not in self._given}
         if (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
             self._use([*self._given, *learned.values()])
             return
+        self._seen.update((each.node_id, each.endpoint) for each in ask(source).members)
         named = self._candidates(ask(source).members)
         if not (named or learned):
             self._use(self._given)
@@ -139,6 +146,10 @@ class Members:
         self._use([node for node in self._given if node not in strangers] + kept)
         if current not in self._given and (home := next((node for node in self._given if is_ours(node) and node.is_serving()), None)):
             self.leave(current, to=home)
+
+    def _is_promoted(self, answer: m.GetFeaturesResponse) -> bool:
+        return answer.cluster_id != self._cluster_id and any(
+            each.node_id == answer.node_id and (each.node_id, each.endpoint) in self._seen for each in answer.members)
 
     def _candidates(self, members: Sequence[m.Member]) -> list[m.Member]:
         given = [node.endpoint for node in self._given]
