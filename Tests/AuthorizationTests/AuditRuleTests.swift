@@ -8,7 +8,7 @@ struct AuditRuleTests {
     func unaudited() {
         let writes = S3Operation.implemented.filter { $0.row.route?.method != .get && $0.row.route?.method != .head }
         let expected: [S3Operation] = [
-            .renameObject, .uploadPart, .uploadPartCopy, .completeMultipartUpload, .abortMultipartUpload,
+            .restoreObject, .renameObject, .uploadPart, .uploadPartCopy, .completeMultipartUpload, .abortMultipartUpload,
         ]
         #expect(writes.filter { $0.row.audit == .never } == expected)
     }

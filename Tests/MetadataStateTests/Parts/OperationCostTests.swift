@@ -99,6 +99,9 @@ import Testing
             let body = Sample.external(key + String(repeating: "e", count: VersionBody.externalByteCountMax - 3))
             try harness.make(Sample.put("b", key, body, conditions: WriteConditions(lease: lease)))
             leases.append(lease.id)
+            // Lifecycle rules pass over leased objects.
+            let other = Sample.external(key + String(repeating: "u", count: VersionBody.externalByteCountMax - 3))
+            try harness.make(Sample.put("b", "0" + key, other))
         }
         let deletes: [MetadataChange] = keys.map { Sample.delete("b", $0) }
         try measure(.transaction(deletes))
