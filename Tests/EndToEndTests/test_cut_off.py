@@ -112,3 +112,12 @@ def test_clients_learn_the_endpoints_that_members_have_now(cluster):
         node.start()
     assert second.status()
     expect(first.grpc_address, second.output_path.read_text().partition("gRPC endpoint: ")[2].split()[0])
+
+
+def test_clients_learn_no_member_of_another_site(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 2}).start()
+
+    def listed(node):
+        return [member.node_id for member in Store(node.grpc_address).GetFeatures().members]
+
+    wait_until(lambda: [listed(node) for node in cluster.nodes] == [[1], [2, 3], [2, 3]], 30, lambda: list(map(listed, cluster.nodes)))

@@ -36,7 +36,9 @@ extension RaftNode {
     private func makeDirectory() -> MemberDirectory {
         let local = replica.local
         var directory = MemberDirectory(cluster: local.cluster?.rawValue, node: identity.node.rawValue)
-        for node in local.core.configuration.members {
+        // A client that had failed over to another site would keep writing there after its own site was promoted.
+        let site = local.topology.profile(of: identity.node).site
+        for node in local.core.configuration.members where local.topology.profile(of: node).site == site {
             guard let endpoint = local.endpoint(of: node), let address = String(validating: endpoint.address, as: UTF8.self),
                 !address.isEmpty
             else { continue }

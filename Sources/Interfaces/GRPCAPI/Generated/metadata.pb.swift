@@ -2447,7 +2447,7 @@ package nonisolated struct RPCGetFeaturesResponse: Sendable {
   /// Identifies the cluster. A promotion founds a new one, with another id. Empty on a single node.
   package var clusterID: String = String()
 
-  /// The members that have announced a gRPC endpoint to this node, ordered by id. Empty on a single node. A client may be unable
+  /// The members in the same site that have announced an endpoint, ordered by id. Empty on a single node. A client may be unable
   /// to reach them, as behind a proxy, so it should keep the endpoints that it was given.
   package var members: [RPCMember] = []
 
