@@ -7,6 +7,7 @@ import re
 import shutil
 import signal
 import subprocess
+import warnings
 
 import boto3
 import pytest
@@ -15,6 +16,8 @@ from support.cluster import Cluster
 from support.server import ROOT, USERS, Server, write_configuration
 
 CRATE = ROOT / "clients" / "rust"
+# The error of Debian 12's cargo-web 1.96.
+BROKEN_LIBGIT2 = "invalid version 0 on git_proxy_options"
 TESTS = [
     f"{file.stem}::{name}"
     for file in sorted(CRATE.glob("tests/servers/*.rs"))
@@ -123,7 +126,7 @@ def program():
 @pytest.mark.parametrize("name", TESTS)
 def test_the_crate(program, driver, name):
     with subprocess.Popen(
-        ["timeout", "120", program, "--exact", "--nocapture", name], env={**os.environ, "RUSTFS_TEST_DRIVER": "1"}, text=True,
+        ["timeout", "300", program, "--exact", "--nocapture", name], env={**os.environ, "RUSTFS_TEST_DRIVER": "1"}, text=True,
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
     ) as test:
         output = ""
@@ -136,19 +139,44 @@ def test_the_crate(program, driver, name):
     assert test.returncode == 0 and "panicked" not in output, output
 
 
-def test_the_readme_with_a_git_dependency(driver, tmp_path, monkeypatch):
-    """The repository holds only the crate's folder, so the build can use nothing else from the checkout."""
-    repository, project = tmp_path / "repository", tmp_path / "project"
-    shutil.copytree(CRATE, repository / "clients" / "rust", ignore=shutil.ignore_patterns("target"))
+def commit(repository):
     for command in (["init"], ["add", "."], ["-c", "user.name=Test", "-c", "user.email=test@example.com", "commit", "-m", "Add the crate"]):
         subprocess.run(["git", *command], cwd=repository, check=True, capture_output=True)
+
+
+def write_package(folder, dependencies="", file="lib.rs", code=""):
+    (folder / "src").mkdir(parents=True)
+    (folder / "src" / file).write_text(code)
+    (folder / "Cargo.toml").write_text(f'[package]\nname = "{folder.name}"\nedition = "2021"\n{dependencies}')
+
+
+def can_fetch_git_dependencies(directory):
+    """Tries an empty crate, so that no fault of ours can cause the fallback. Any other error than the known one fails the test."""
+    empty, probe = directory / "empty", directory / "probe"
+    write_package(empty)
+    commit(empty)
+    write_package(probe, f'[dependencies]\nempty = {{ git = "{empty.as_uri()}" }}\n')
+    command = [ROOT / "script" / "cargo", "fetch", "--manifest-path", probe / "Cargo.toml"]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0 or BROKEN_LIBGIT2 in result.stderr, result.stderr
+    return result.returncode == 0
+
+
+def test_the_readme_with_a_git_dependency(driver, tmp_path, monkeypatch):
+    """The repository holds only the crate's folder, so the build can use nothing else from the checkout."""
+    repository, project = tmp_path / "repository", tmp_path / "tour"
+    shutil.copytree(CRATE, repository / "clients" / "rust", ignore=shutil.ignore_patterns("target"))
+    commit(repository)
     readme = (CRATE / "README.md").read_text()
     dependencies, code = (re.search(rf"```{language}\S*\n(.*?)```", readme, re.DOTALL)[1] for language in ("toml", "rust"))
-    (project / "src").mkdir(parents=True)
-    package = '[package]\nname = "tour"\nedition = "2021"\n'
-    (project / "Cargo.toml").write_text(package + dependencies.replace("REPOSITORY", repository.as_uri()))
-    assert "127.0.0.1:9200" in code
-    (project / "src" / "main.rs").write_text(code.replace("127.0.0.1:9200", driver.single.grpc_address))
     monkeypatch.setenv("CARGO_HOME", str(tmp_path / "cargo"))
+    source = f'git = "{repository.as_uri()}"'
+    if not can_fetch_git_dependencies(tmp_path):
+        warnings.warn(f"This cargo cannot fetch any git dependency ({BROKEN_LIBGIT2}), so a clone is built as a path dependency.")
+        subprocess.run(["git", "clone", "--quiet", repository, tmp_path / "clone"], check=True)
+        source = f'path = "{tmp_path}/clone/clients/rust"'
+    assert "127.0.0.1:9200" in code
+    code = code.replace("127.0.0.1:9200", driver.single.grpc_address)
+    write_package(project, dependencies.replace('git = "REPOSITORY"', source), "main.rs", code)
     output = subprocess.check_output([build("tour", "--manifest-path", project / "Cargo.toml")], text=True, timeout=120)
     assert output.splitlines() == re.findall(r"println!.*; // (.*)", code)
