@@ -14,6 +14,7 @@ import pytest
 from support.clients import make_client
 from support.cluster import wait_until
 from support.server import ROOT, USERS
+from test_python_client import connect
 
 PROGRAM = ROOT / os.environ.get("CARGO_TARGET_DIR", ".build/cargo") / "debug" / "examples" / "file_store"
 
@@ -22,7 +23,7 @@ class Store:
     def __init__(self, bucket, folder, nodes):
         self.process = subprocess.Popen(
             [PROGRAM, bucket, folder, *(node.grpc_address for node in nodes)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
-            env={"RUSTFS_ACCESS_KEY": USERS["root"][0], "RUSTFS_SECRET_KEY": USERS["root"][1]})
+            env={"RUSTFS_ACCESS_KEY": USERS["root"][0], "RUSTFS_SECRET_KEY": USERS["root"][1], "FILE_STORE_LEASE_SECONDS": "3600"})
 
     def send(self, command):
         print(command, file=self.process.stdin, flush=True)
@@ -54,9 +55,12 @@ def pending(s3, bucket):
     return [entry["Key"] for entry in s3.list_objects_v2(Bucket=bucket, Prefix="pending/").get("Contents", [])]
 
 
-def contents(store, s3, bucket, folder):
+def contents(store, nodes, bucket, folder):
     """Returns all objects, and checks that the folder has their files and no others."""
-    wait_until(lambda: not pending(s3, bucket), 60, "the pending objects have expired")
+    # A lease that is short enough to wait for would also end whenever the host stalls.
+    with connect(*nodes) as client:
+        for entry in list(client.list_objects(bucket, prefix="pending/")):
+            client.revoke_lease(entry.lease)
     store.do("collect")
     found = {key: store.do(f"get {key}")[1] for key in store.do("list")}
     assert sorted(path.read_text() for path in folder.iterdir()) == sorted(found.values())
@@ -146,7 +150,7 @@ def test_no_write_fails_is_lost_or_happens_twice_when_leaders_fail(own_cluster, 
         write_through(fault)
         cluster.wait_until_ready()
     expected = {key: text for writer in writers for key, (_, text) in writer.objects.items()}
-    assert contents(store, s3, "files", tmp_path) == expected | {"counter": str(sum(writer.increments for writer in writers))}
+    assert contents(store, cluster.nodes, "files", tmp_path) == expected | {"counter": str(sum(writer.increments for writer in writers))}
 
 
 def freeze_during_a_put(store, key, s3, bucket):
@@ -172,10 +176,10 @@ def test_a_store_that_dies_or_outsleeps_its_lease_leaves_no_file_behind(server, 
     freeze_during_a_put(dying, "dying", s3, bucket)
     dying.process.kill()
     text = freeze_during_a_put(sleeping, "sleeping", s3, bucket)
-    contents(collector, s3, bucket, tmp_path)
+    contents(collector, [server], bucket, tmp_path)
     sleeping.process.send_signal(signal.SIGCONT)
     assert sleeping.answer().startswith("ok")
-    assert contents(collector, s3, bucket, tmp_path)["sleeping"] == text
+    assert contents(collector, [server], bucket, tmp_path)["sleeping"] == text
 
 
 def test_damaged_and_missing_files_and_wrong_commands_are_reported(server, s3, bucket, open_store, tmp_path):

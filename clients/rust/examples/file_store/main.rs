@@ -14,6 +14,7 @@ use tokio::io::{stdin, AsyncBufReadExt, BufReader};
 const COMMANDS: &str = "put KEY TEXT, put-if KEY REVISION TEXT, get KEY, delete KEY, list, collect";
 const USAGE: &str = "usage: file_store BUCKET FOLDER HOST:PORT…
 The bucket and the folder must exist. The credentials come from RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY.
+FILE_STORE_LEASE_SECONDS (default 30) is how long after a crash the unfinished files are released.
 Each line of standard input is a command, and is answered by a line that starts with `ok` or `error`:";
 
 #[tokio::main(flavor = "current_thread")]
@@ -35,8 +36,10 @@ async fn run() -> Result<()> {
     if !Path::new(folder).is_dir() {
         return Err(format!("{folder} is not a folder").into());
     }
+    let seconds = env::var("FILE_STORE_LEASE_SECONDS").map_or(Ok(30), |text| text.parse());
+    let lease_ttl = Duration::from_secs(seconds.map_err(|_| "FILE_STORE_LEASE_SECONDS must be a whole number")?);
     let client = Client::builder(endpoints, Credentials::new(&access_key, &secret_key)).build()?;
-    let store = FileStore { client, bucket: bucket.clone(), folder: folder.into(), lease_ttl: Duration::from_secs(5) };
+    let store = FileStore { client, bucket: bucket.clone(), folder: folder.into(), lease_ttl };
 
     let mut lines = BufReader::new(stdin()).lines();
     while let Some(line) = lines.next_line().await? {

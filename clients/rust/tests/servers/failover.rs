@@ -32,7 +32,7 @@ async fn a_frozen_node_is_left_and_timeouts_hold() -> Result<()> {
     let mut nodes = ask("cluster").await;
     nodes.reverse();
     // The first client can leave only through pings, and the others never do.
-    let client = Client::builder(&nodes, root()).failover_timeout(SECOND).timeout(Duration::MAX).learn_members(false).build()?;
+    let client = Client::builder(&nodes, root()).timeout(Duration::MAX).learn_members(false).build()?;
     let patient =
         |nodes| Client::builder(nodes, root()).failover_timeout(3600 * SECOND).timeout(Duration::MAX).learn_members(false).build();
     let (stuck, cancelling) = (patient(&nodes[..1])?, patient(&nodes)?);
