@@ -154,8 +154,8 @@ impl Builder {
         Self { failover_timeout, ..self }
     }
 
-    /// Whether the client also uses the endpoints that the cluster announces. By default it does so with TLS, or if one of
-    /// those is among the configured ones.
+    /// Whether the client also uses the endpoints that the cluster announces. By default it does so with TLS, or on loopback.
+    /// Without TLS, `true` sends the credentials to whoever has a member's address by then.
     pub fn learn_members(self, learns_members: bool) -> Self {
         Self { learns_members: Some(learns_members), ..self }
     }

@@ -1,6 +1,7 @@
 //! What the client knows about the cluster, and which node it uses. Nothing here does I/O.
 
 use std::collections::HashSet;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::{proto, Error, ErrorKind, Result};
@@ -33,8 +34,9 @@ pub(crate) struct Nodes {
     features: proto::GetFeaturesResponse,
     /// The id and endpoint of every member that our cluster has named. A promoted node keeps both.
     seen: HashSet<(u64, String)>,
-    /// `None` until it is known that going to the members directly is safe.
     learns_members: Option<bool>,
+    /// A configured endpoint is a member's own loopback address, rather than that of a tunnel or a proxy.
+    is_cluster_local: bool,
     uses_tls: bool,
 }
 
@@ -43,8 +45,9 @@ impl Nodes {
         if endpoints.is_empty() {
             return Err(Error::invalid("at least one endpoint is required"));
         }
-        if let Some(endpoint) = endpoints.iter().find(|endpoint| !is_endpoint(endpoint)) {
-            return Err(Error::invalid(format!("the endpoint {endpoint:?} is not of the form host:port")));
+        if let Some(index) = endpoints.iter().position(|endpoint| !is_endpoint(endpoint)) {
+            // The text may hold a secret, as in user:secret@host.
+            return Err(Error::invalid(format!("endpoint {} must be host:port, without a scheme or credentials", index + 1)));
         }
         Ok(Self {
             configured_count: endpoints.len(),
@@ -54,6 +57,7 @@ impl Nodes {
             features: Default::default(),
             seen: HashSet::new(),
             learns_members,
+            is_cluster_local: false,
             uses_tls,
         })
     }
@@ -90,20 +94,21 @@ impl Nodes {
 
     /// Takes in a node's answer to `GetFeatures`. Only a configured node can say which cluster is ours.
     pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
-        if features.cluster_id != self.features.cluster_id && !self.endpoints[..self.configured_count].contains(source) {
+        let is_ours = !features.cluster_id.is_empty() && features.cluster_id == self.features.cluster_id;
+        if !is_ours && !self.endpoints[..self.configured_count].contains(source) {
             self.leave(source);
             return Err(Error::new(ErrorKind::Unavailable, format!("{source} belongs to another cluster")));
         }
         let current = self.endpoints[self.current].clone();
         self.is_confirmed = current == *source || self.is_confirmed && features.cluster_id == self.features.cluster_id;
         self.endpoints.truncate(self.configured_count);
-        // Without TLS, going around a proxy or a tunnel could expose the keys.
-        if self.uses_tls || features.members.iter().any(|member| self.endpoints.iter().any(|given| **given == member.endpoint)) {
-            self.learns_members.get_or_insert(true);
-        }
-        for member in features.members.iter().filter(|member| self.learns_members == Some(true) && member.tls == self.uses_tls) {
+        let is_named = |given: &str| features.members.iter().any(|member| member.endpoint == given);
+        self.is_cluster_local |= self.endpoints.iter().any(|given| is_loopback(given) && is_named(given));
+        for member in features.members.iter().filter(|member| member.tls == self.uses_tls) {
             let endpoint = Arc::from(&*member.endpoint);
-            if is_endpoint(&endpoint) && !self.endpoints.contains(&endpoint) {
+            // Even the check of the cluster id carries the keys, and only TLS shows who has an address by now.
+            let is_safe = self.uses_tls || self.is_cluster_local && is_loopback(&endpoint);
+            if self.learns_members.unwrap_or(is_safe) && is_endpoint(&endpoint) && !self.endpoints.contains(&endpoint) {
                 self.endpoints.push(endpoint);
             }
         }
@@ -133,6 +138,10 @@ impl Nodes {
         self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);
         self.learn(source, features)
     }
+}
+
+fn is_loopback(endpoint: &str) -> bool {
+    endpoint.starts_with("localhost:") || endpoint.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
 }
 
 fn is_endpoint(text: &str) -> bool {

@@ -7,6 +7,10 @@ fn bad_settings_are_refused() {
     for endpoints in [&[][..], &["127.0.0.1"], &["http://127.0.0.1:1"], &["127.0.0.1:1,127.0.0.1:2"], &[":1"], &["127.0.0.1:65536"]] {
         assert_eq!(kind(Client::builder(endpoints.iter().copied(), root()).build()), ErrorKind::InvalidRequest);
     }
+    for endpoint in ["user:secret@127.0.0.1:1", "https://user:secret@127.0.0.1", "user:secret"] {
+        let error = Client::builder(["127.0.0.1:1", endpoint], root()).build().unwrap_err();
+        assert!(error.to_string().contains("endpoint 2") && !format!("{error:?}").contains("secret"), "{error}");
+    }
     assert!(Client::builder(["[::1]:1"], root()).build().is_ok());
     assert_eq!(kind(Client::builder(["[::1]:1"], root()).failover_timeout(Duration::ZERO).build()), ErrorKind::InvalidRequest);
     assert_eq!(format!("{:?}", root().with_session_token("token")), "Credentials { .. }");

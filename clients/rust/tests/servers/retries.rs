@@ -242,3 +242,37 @@ async fn the_client_goes_around_a_tunnel_only_if_asked() -> Result<()> {
     assert_eq!(usual.endpoints(), ["tunnel:1"]);
     Ok(())
 }
+
+#[tokio::test]
+async fn other_hosts_are_learned_only_with_tls_or_if_asked() -> Result<()> {
+    /// Every address leads to the one server.
+    struct Pinned(Faulty, String);
+
+    #[async_trait]
+    impl Transport for Pinned {
+        async fn channel(&self, _: &str) -> io::Result<Arc<dyn Channel>> {
+            self.0.channel(&self.1).await
+        }
+    }
+
+    const MEMBERS: [&str; 5] = ["127.0.0.1:1", "[::1]:2", "localhost:3", "192.0.2.1:4", "127.0.0.1.invalid:5"];
+    let server = with_bucket("hosts").await?.endpoints().remove(0);
+    for (uses_tls, is_asked, count) in [(false, false, 3), (true, false, 5), (false, true, 5)] {
+        let announce = move |method: &str, part: &mut Received| {
+            if let ("GetFeatures", Received::Message(features)) = (method, part) {
+                for endpoint in MEMBERS {
+                    // Appends a member with `tls` and `endpoint`.
+                    let head = [0x5a, endpoint.len() as u8 + 4, 0x18, uses_tls.into(), 0x12, endpoint.len() as u8];
+                    *features = [&features[..], &head, endpoint.as_bytes()].concat().into();
+                }
+            }
+            false
+        };
+        let transport = Pinned(Faulty(Http2::new(60 * SECOND), Arc::new(announce)), server.clone());
+        let builder = Client::builder([MEMBERS[0]], root()).transport(transport, uses_tls);
+        let client = if is_asked { builder.learn_members(true) } else { builder }.build()?;
+        client.put_object("hosts", "k", "".into(), default()).await?;
+        assert_eq!(client.endpoints(), MEMBERS[..count]);
+    }
+    Ok(())
+}
