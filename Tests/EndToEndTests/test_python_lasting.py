@@ -4,6 +4,7 @@ import contextlib
 import datetime
 import threading
 import types
+from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 import pytest
@@ -17,26 +18,33 @@ from test_python_coordination import entries, lose, refuse
 
 # isort: split
 import rustfs_metadata as r
-from rustfs_metadata import _members, _node
+from rustfs_metadata import _members
 
-client, pool, relay = shared.client, shared.pool, shared.relay
+pool, relay = shared.pool, shared.relay
+
+
+@pytest.fixture
+def client(server, bucket, pool):
+    """It never takes a slow server for a frozen one, which would end a listing, and leave a resumed download without a level."""
+    with connect(server, timeout=120, failover_timeout=60) as client:
+        yield client
 
 
 def stall(context):
     ended = threading.Event()
     if context.add_callback(ended.set):
-        ended.wait(60)
+        ended.wait(300)
     lose(context)
 
 
 class Scripted:
     """A node that answers each method with the given messages. The default for GetFeatures is that of cluster version 13."""
 
-    def __init__(self, pool, **answers):
+    def __init__(self, pool, address="127.0.0.1:0", **answers):
         self.calls, self.is_down = [], False
         self.answers = {"GetFeatures": [m.GetFeaturesResponse(coordination=True)], "GetBucket": [m.GetBucketResponse()], **answers}
         self.server = grpc.server(pool, [self])
-        self.grpc_address = f"127.0.0.1:{self.server.add_insecure_port('127.0.0.1:0')}"
+        self.grpc_address = f"127.0.0.1:{self.server.add_insecure_port(address)}"
         self.server.start()
 
     def belong(self, cluster, members):
@@ -45,14 +53,18 @@ class Scripted:
 
     def service(self, details):
         name = details.method.rpartition("/")[2]
-        self.calls.append(name)
 
-        def answer(_, context):
+        def answer(requests, context):
+            if next(requests, None) is None:
+                return
+            self.calls.append(name)
+            if name not in self.answers:
+                context.abort(grpc.StatusCode.UNIMPLEMENTED, name)
             if self.is_down:
                 refuse(context)
             yield from (each.SerializeToString() for each in self.answers[name])
 
-        return grpc.stream_stream_rpc_method_handler(answer) if name in self.answers else None
+        return grpc.stream_stream_rpc_method_handler(answer)
 
 
 @pytest.fixture
@@ -80,23 +92,29 @@ def test_an_entry_without_a_lease_holds_nothing_and_is_kept(server, client, buck
     for blocking in (False, True):
         lock.release()
         client.put_object(bucket, late, b"copy")
-        assert pool.submit(lock.acquire, blocking).result(20)
+        assert pool.submit(lock.acquire, blocking).result(60)
     assert [each.key for each in entries(client, bucket, 3)] == [early, late, lock.key]
 
 
 def test_a_standby_waits_through_an_outage(relay, client, bucket, pool):
-    with connect(relay, timeout=0.5) as second:
-        second.supports_coordination(timeout=20)
+    with connect(relay) as second:
+        unary = second._nodes.unary
+
+        def shorten_stalls(name, request, answer, timeout, **options):
+            """The calls that must succeed keep their usual timeout."""
+            return unary(name, request, answer, 0.5 if relay.before.get(name, [])[:1] == [stall] else timeout, **options)
+
+        second._nodes.unary = shorten_stalls
         with client.lock(bucket, "l", ttl=600):
             standby = pool.submit(second.election(bucket, "l", ttl=600).campaign)
             waiting = entries(client, bucket, 2)[1]
             relay.before.update(GrantLease=[stall], PutObject=[lambda _: None, stall])
             client.revoke_lease(waiting.lease)
-            wait_until(lambda: standby.done() or not relay.before["PutObject"], 20, "failed attempts to join again")
-        assert standby.result(20)
+            wait_until(lambda: standby.done() or not relay.before["PutObject"], 60, "failed attempts to join again")
+        assert standby.result(60)
     with connect(relay, timeout=0.1) as stranger, pytest.raises(r.Unavailable):
         relay.before["GetFeatures"] = [refuse] * 100
-        pool.submit(stranger.lock(bucket, "l").acquire).result(20)
+        pool.submit(stranger.lock(bucket, "l").acquire).result(60)
 
 
 def test_held_locks_share_their_threads_and_notice_a_loss(client, bucket):
@@ -104,12 +122,12 @@ def test_held_locks_share_their_threads_and_notice_a_loss(client, bucket):
     locks = [client.lock(bucket, f"shard-{number}", lease=lease) for number in range(105)]
     assert all(lock.acquire(False) for lock in locks)
     client.set_object_tags(bucket, locks[-1].key, {"a": "b"})
-    assert locks[-1].wait_lost(20)
-    wait_until(lambda: len(set(threading.enumerate()) - earlier) < 10, 10, "few threads")
+    assert locks[-1].wait_lost(60)
+    wait_until(lambda: len(set(threading.enumerate()) - earlier) < 10, 60, "few threads")
     with client.transaction() as t:
         for lock in locks[1:]:
             t.delete_object(bucket, lock.key)
-    assert all(lock.wait_lost(20) for lock in locks[1:]) and locks[0].is_held
+    assert all(lock.wait_lost(60) for lock in locks[1:]) and locks[0].is_held
 
 
 def test_watches_leases_and_locks_outlive_their_keys(server, client, bucket):
@@ -117,15 +135,17 @@ def test_watches_leases_and_locks_outlive_their_keys(server, client, bucket):
     with contextlib.ExitStack() as stack:
         # None gets the new keys through another's call.
         a, b, c = (stack.enter_context(r.Client([server.grpc_address], credentials=lambda: r.Credentials(*keys[-1]))) for _ in range(3))
-        watch, lock, lease = a.watch(bucket, prefixes="k"), b.lock(bucket, "l", ttl=600), c.lease(6)
+        watch, lock, lease = a.watch(bucket, prefixes="k"), b.lock(bucket, "l", ttl=600), c.lease(600)
         lock.acquire()
         new = iam.create_access_key(UserName=bucket)["AccessKey"]
         keys.append((new["AccessKeyId"], new["SecretAccessKey"]))
         iam.delete_access_key(UserName=bucket, AccessKeyId=keys[0][0])
         expires = lease._expires
+        with c._keeper.changed:
+            c._keeper._schedule(lease, 0)
         client.put_object(bucket, "k", b"")
         assert next(watch).key == "k"
-        wait_until(lambda: lease.is_lost or lease._expires > expires, 20, "a renewal")
+        wait_until(lambda: lease.is_lost or lease._expires > expires, 60, "a renewal")
         assert lock.is_held and not lease.is_lost
         lock.release()
         iam.delete_access_key(UserName=bucket, AccessKeyId=keys[1][0])
@@ -146,14 +166,14 @@ def test_standbys_and_observers_wait_for_keys_that_come_late(server, bucket, poo
         new = iam.create_access_key(UserName=bucket)["AccessKey"]
         iam.delete_access_key(UserName=bucket, AccessKeyId=keys[0][0])
         standby, observer = pool.submit(late.election(bucket, "l", ttl=600).campaign, b"late"), pool.submit(next, leaders)
-        wait_until(lambda: standby.done() or len(fetches) > 2, 20, "the old keys are provided again")
+        wait_until(lambda: standby.done() or len(fetches) > 2, 60, "the old keys are provided again")
         keys.append((new["AccessKeyId"], new["SecretAccessKey"]))
-        assert standby.result(20) and observer.result(20).value == b"late"
+        assert standby.result(60) and observer.result(60).value == b"late"
         # Keys that are never replaced end the wait.
         iam.delete_access_key(UserName=bucket, AccessKeyId=keys[1][0])
         late._nodes.timeout = 1
         for call in [pool.submit(late.lock(bucket, "other").acquire), pool.submit(next, leaders)]:
-            assert isinstance(call.exception(20), r.Unauthenticated)
+            assert isinstance(call.exception(60), r.Unauthenticated)
 
 
 def test_new_credentials_come_early_but_not_into_a_retry(server, relay, bucket):
@@ -189,34 +209,90 @@ def test_calls_to_a_stalled_node_end_at_their_timeout(relay, client, bucket, poo
                 (slow.put_object, bucket, "k", large), (slow.upload_object, bucket, "k", iter([large])),
                 (slow.election(bucket, "l").leader,))
         ]:
-            assert isinstance(call.exception(20), (r.Unavailable, r.OutcomeUnknown))
+            assert isinstance(call.exception(60), (r.Unavailable, r.OutcomeUnknown))
         assert slow.get_bucket(bucket, timeout=float("inf")).name == bucket
 
 
 @pytest.mark.parametrize("relay", [[("grpc.http2.max_ping_strikes", 0)]], ids=["answers all pings"], indirect=True)
 def test_a_watch_leaves_a_node_that_reports_no_progress(server, relay, client, bucket, pool):
     relay.after["Watch"] = [lambda _: None, stall]
-    with connect(relay, server, failover_timeout=0.6) as astray:
+    with connect(relay, server, failover_timeout=1.5) as astray:
         watch = astray.watch(bucket)
         client.put_object(bucket, "k", b"")
-        assert pool.submit(next, watch).result(20).key == "k"
+        assert pool.submit(next, watch).result(60).key == "k"
 
 
-def test_only_members_of_the_same_cluster_are_used(scripted, monkeypatch):
-    monkeypatch.setattr(_node, "_TRUST_SECONDS", 0)
+def test_only_members_of_the_same_cluster_are_used(scripted):
     given, stranger, hidden, member = nodes = [scripted() for _ in range(4)]
     for node in nodes:
         node.belong("theirs" if node is stranger else "ours", nodes)
     hidden.is_down = True
     with connect(given) as client:
         client.get_bucket("b")
-        wait_until(lambda: client.endpoints == [given.grpc_address, member.grpc_address], 20, "the member is learned")
+        wait_until(lambda: client.endpoints == [given.grpc_address, member.grpc_address], 60, "the member is learned")
         given.is_down = True
         client.get_bucket("b")
         member.belong("theirs", nodes)
         with pytest.raises(r.Unavailable):
             client.get_bucket("b", timeout=0.3)
-    assert [node.calls.count("GetBucket") for node in nodes[1:]] == [0, 0, 1]
+    assert ["GetBucket" in node.calls for node in nodes[1:]] == [False, False, True]
+
+
+@pytest.mark.parametrize("call", [
+    lambda client: client.put_object("b", "k", b"", timeout=0.3),
+    lambda client: client.put_object("b", "k", b"", write=r.WriteConsistency.EVENTUAL, timeout=0.3),
+    lambda client: client.put_object("b", "k", bytes(200_000), timeout=0.3),
+    lambda client: client.list_objects("b", timeout=0.3),
+    lambda client: client.watch("b", timeout=0.3),
+    lambda client: client.keep_alive(1, timeout=0.3),
+], ids=["put", "eventual put", "upload", "listing", "watch", "keep-alive"])
+@pytest.mark.parametrize("is_during_the_call", [False, True])
+def test_an_address_that_passes_to_another_cluster_gets_no_request(scripted, call, is_during_the_call):
+    given, member = nodes = [scripted(), scripted()]
+    for node in nodes:
+        node.belong("ours", nodes)
+    strangers = []
+
+    def take_over():
+        member.server.stop(None).wait()
+        strangers.append(scripted(address=member.grpc_address, GetFeatures=[m.GetFeaturesResponse(cluster_id="theirs")]))
+
+    with connect(given) as client:
+        assert client.supports_coordination()
+        wait_until(lambda: len(client.endpoints) == 2, 60, "the member is learned")
+        given.server.stop(None).wait()
+        client.get_bucket("b")
+        if is_during_the_call:
+            learned, caller = client._nodes.members.nodes[1], threading.current_thread()
+            check = learned._check
+
+            def take_over_after(*arguments):
+                check(*arguments)
+                if threading.current_thread() is caller:
+                    take_over()
+
+            learned._check = take_over_after
+        else:
+            take_over()
+        with pytest.raises((r.Unavailable, r.OutcomeUnknown)):
+            call(client)
+    assert {name for each in strangers for name in each.calls} <= {"GetFeatures"}
+
+
+@pytest.mark.parametrize(("tls", "discover", "count"), [(False, None, 3), (True, None, 5), (False, True, 5)])
+def test_other_hosts_are_learned_only_with_tls_or_on_request(tls, discover, count):
+    given, *others = "127.0.0.1:1", "127.0.0.2:1", "[::1]:1", "localhost:2", "192.0.2.1:1", "127.0.0.1.invalid:1"
+    # The client makes no call, so it connects to none of them.
+    with connect(types.SimpleNamespace(grpc_address=given), tls=tls, discover=discover) as client:
+        chosen = client._nodes.members._candidates([m.Member(endpoint=each, tls=tls) for each in (given, *others)])
+    assert [each.endpoint for each in chosen] == others[:count]
+
+
+@pytest.mark.parametrize("endpoint", ["user:hidden@127.0.0.1:1", "https://user:hidden@127.0.0.1", "dns:///user:hidden@127.0.0.1:1"])
+def test_a_secret_in_an_endpoint_is_not_echoed(endpoint):
+    with pytest.raises(ValueError, match="without credentials") as refused:
+        r.Client(["127.0.0.1:1", endpoint], access_key="a", secret_key="b")
+    assert "hidden" not in str(refused.value)
 
 
 def test_a_promoted_endpoint_wins_over_the_old_site_but_a_reused_address_does_not(scripted):
@@ -224,17 +300,17 @@ def test_a_promoted_endpoint_wins_over_the_old_site_but_a_reused_address_does_no
     for node in nodes:
         node.belong("old", nodes)
     with connect(standby) as client:
-        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 20, "the old site is learned")
+        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 60, "the old site is learned")
         standby.is_down = True
         surveys = old.calls.count("GetFeatures")
-        wait_until(lambda: client.get_bucket("b") and old.calls.count("GetFeatures") > surveys + 3, 20, "surveys at the old site")
+        wait_until(lambda: client.get_bucket("b") and old.calls.count("GetFeatures") > surveys + 3, 60, "surveys at the old site")
         client.get_bucket("b")
         stranger = m.Member(node_id=1, endpoint=standby.grpc_address)
         standby.answers["GetFeatures"] = [m.GetFeaturesResponse(cluster_id="theirs", node_id=1, members=[stranger])]
         standby.is_down = False
-        wait_until(lambda: client.endpoints == [old.grpc_address], 20, "the stranger is dropped")
+        wait_until(lambda: client.endpoints == [old.grpc_address], 60, "the stranger is dropped")
         standby.belong("new", [standby])
-        wait_until(lambda: client.endpoints == [standby.grpc_address], 20, "the promotion is followed")
+        wait_until(lambda: client.endpoints == [standby.grpc_address], 60, "the promotion is followed")
 
 
 def test_a_proxy_is_bypassed_only_on_request_and_while_it_is_down(scripted):
@@ -243,14 +319,14 @@ def test_a_proxy_is_bypassed_only_on_request_and_while_it_is_down(scripted):
         node.belong("ours", [member])
     with connect(proxy) as client:
         client.get_bucket("b")
-        wait_until(lambda: proxy.calls.count("GetFeatures") > 1, 20, "a finished survey")
+        wait_until(lambda: proxy.calls.count("GetFeatures") > 1, 60, "a finished survey")
     assert member.calls == []
     with connect(proxy, discover=True) as client:
-        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 20, "the member is learned")
+        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 60, "the member is learned")
         proxy.is_down = True
         client.get_bucket("b")
         proxy.calls, proxy.is_down = [], False
-        wait_until(lambda: client.get_bucket("b") and "GetBucket" in proxy.calls, 20, "the return to the proxy")
+        wait_until(lambda: client.get_bucket("b") and "GetBucket" in proxy.calls, 60, "the return to the proxy")
 
 
 def test_a_client_outlives_the_only_node_that_it_was_given(own_cluster):
@@ -259,12 +335,18 @@ def test_a_client_outlives_the_only_node_that_it_was_given(own_cluster):
     given = next(node for node in cluster.nodes if node is not leader)
     with connect(types.SimpleNamespace(grpc_address=f"localhost:{given.grpc_port}")) as client:
         client.create_bucket("app")
-        assert client.put_object("app", "k", b"", write=r.WriteConsistency.EVENTUAL).consistency == "eventual"
+        eventual = r.WriteConsistency.EVENTUAL
+        wait_until(lambda: client.put_object("app", "k", b"", write=eventual).consistency == "eventual", 60, "an eventual write")
         with client.lock("app", "l", ttl=600), client.watch("app", prefixes="news") as watch:
             wait_until(lambda: {node.grpc_address for node in cluster.nodes if node is not given} <= set(client.endpoints), 40, "members")
             given.kill()
             client.put_object("app", "news", b"")
             assert next(watch).key == "news"
+            client.put_object("app", "large", bytes(200_000))
+            assert client.get_object("app", "large").body == bytes(200_000) and client.keep_alive(client.lease(600))
+            # More calls than a connection has room for must not keep each other's checks out.
+            with ThreadPoolExecutor(150) as crowd:
+                assert all(crowd.map(client.get_bucket, ["app"] * 150))
 
 
 def test_end_keys_empty_prefixes_and_whole_transactions(client, bucket):

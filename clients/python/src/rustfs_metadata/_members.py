@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ipaddress
 import math
 import re
 import socket
@@ -21,7 +22,11 @@ _LEARNED_COUNT_MAX = 16
 
 
 def _is_loopback(endpoint: str) -> bool:
-    return re.match(r"127\.|localhost:|\[::1\]", endpoint) is not None
+    host = endpoint.removeprefix("dns:///").rpartition(":")[0].strip("[]")
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
 
 
 def _aliases(endpoint: str) -> set[object]:
@@ -36,11 +41,13 @@ class Members:
     """Surveys run in the background, and add only members that have answered. So no call waits for one that a proxy hides."""
 
     def __init__(
-        self, endpoints: Sequence[str], connect: Callable[[str], Node], alarms: Alarms, has_tls: bool, discover: bool | None
+        self, endpoints: Sequence[str], connect: Callable[[str, str], Node], alarms: Alarms, has_tls: bool, discover: bool | None
     ) -> None:
         self._connect, self._alarms, self._has_tls = connect, alarms, has_tls
         self._discovers, self._may_go_direct = discover is not False, bool(discover)
-        self._given = [connect(endpoint) for endpoint in endpoints]
+        # Even the check of the cluster id carries the keys, and only TLS shows who has an address by now.
+        self._may_leave_host = has_tls or bool(discover)
+        self._given = [connect(endpoint, "") for endpoint in endpoints]
         self.nodes, self.current = self._given, self._given[0]
         # A node that is no longer asked may still have calls.
         self._opened = weakref.WeakSet(self._given)
@@ -64,7 +71,6 @@ class Members:
 
     def leave(self, node: Node, to: Node | None = None) -> None:
         """Has the next call go to another node than this one."""
-        node.distrust()
         with self._lock:
             if self.current is node:
                 self.current = to if to and to in self.nodes else self.after(node)
@@ -164,15 +170,14 @@ class Members:
             if each.tls == self._has_tls and each.endpoint not in given
             # gRPC also accepts other kinds of targets, such as local sockets.
             and re.fullmatch(r"(?!unix(-abstract)?:)([\w.-]+|\[[\w:.%]+\]):\d+", each.endpoint)
-            and (not _is_loopback(each.endpoint) or any(map(_is_loopback, given)))
+            and (any(map(_is_loopback, given)) if _is_loopback(each.endpoint) else self._may_leave_host)
         ]
 
     def _open(self, endpoint: str) -> Node:
         with self._lock:
             if not self._discovers:
                 raise ValueError("The client is closed.")
-            node = self._connect(endpoint)
-            node.cluster_id = self._cluster_id
+            node = self._connect(endpoint, self._cluster_id)
             self._opened.add(node)
             return node
 

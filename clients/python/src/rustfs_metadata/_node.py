@@ -7,6 +7,8 @@ import re
 import threading
 import weakref
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 import grpc
@@ -26,11 +28,13 @@ _WATCH_COUNT_MAX_PER_CONNECTION = 90
 _PATIENCE = 5
 _SILENT = "The node stopped answering."
 _LATE = "The node did not answer in time."
-# gRPC reconnects silently, so a learned node is asked for its cluster again after this time.
-_TRUST_SECONDS = 1.0
+# Calls that wait for their check must leave room for it on the connection.
+_UNCHECKED_COUNT_MAX = 32
 
 
-def _channel(endpoint: str, credentials: grpc.ChannelCredentials | None, connect_seconds: float, silence_seconds: float) -> grpc.Channel:
+def _channel(
+    endpoint: str, credentials: grpc.ChannelCredentials | None, is_learned: bool, connect_seconds: float, silence_seconds: float
+) -> grpc.Channel:
     options = [
         # A node that is merely slow still answers pings. They go on while a stream only receives.
         ("grpc.keepalive_time_ms", int(silence_seconds * 1000 / 3)),
@@ -44,6 +48,8 @@ def _channel(endpoint: str, credentials: grpc.ChannelCredentials | None, connect
         # A page of changes may have more than the usual 4 MiB.
         ("grpc.max_receive_message_length", 64 << 20),
         ("grpc.use_local_subchannel_pool", 1),
+        # gRPC's own retry would move a call to a connection that was not checked.
+        ("grpc.enable_retries", int(not is_learned)),
     ]
     return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
 
@@ -72,23 +78,24 @@ class Node:
     """The connections to one node, each opened when it is first used. All calls raise `MetadataError`."""
 
     def __init__(
-        self, endpoint: str, credentials: grpc.ChannelCredentials | None, keys: Keys, alarms: Alarms, failover_timeout: float
+        self, endpoint: str, credentials: grpc.ChannelCredentials | None, keys: Keys, alarms: Alarms, failover_timeout: float,
+        cluster_id: str,
     ) -> None:
         self.endpoint, self.alarms, self._keys, self._failover_timeout = endpoint, alarms, keys, failover_timeout
         # Set if the endpoint was learned: the cluster that it must belong to.
-        self.cluster_id = ""
-        self._trusted_until = 0.0
-        connect_seconds = failover_timeout * 2 / 3
-        self._channel = _channel(endpoint, credentials, connect_seconds, failover_timeout)
+        self.cluster_id = cluster_id
+        self._unchecked = threading.Semaphore(_UNCHECKED_COUNT_MAX)
+        connect = partial(_channel, endpoint, credentials, bool(cluster_id), failover_timeout * 2 / 3)
+        self._channel = connect(failover_timeout)
         # For writes without a request id. Pings give up after five sixths of the time.
-        self._patient = _channel(endpoint, credentials, connect_seconds, failover_timeout * _PATIENCE * 6 / 5)
+        self._patient = connect(failover_timeout * _PATIENCE * 6 / 5)
         # A connection has a limited number of calls. Watches must not use up those that a release or a keep-alive needs.
-        self._connect: Callable[[], grpc.Channel] = lambda: _channel(endpoint, credentials, connect_seconds, failover_timeout)
+        self._connect: Callable[[], grpc.Channel] = lambda: connect(failover_timeout)
         self._watches: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
         self._lock = threading.Lock()
         self._is_closed = False
         # On a slow link, a ping waits behind the data. Transfers get patient pings, and `_supervise` notices a frozen node for them.
-        self._transfers = _channel(endpoint, credentials, connect_seconds, max(60, failover_timeout))
+        self._transfers = connect(max(60, failover_timeout))
 
     def features(self, deadline: float = math.inf) -> m.GetFeaturesResponse:
         """A node that takes longer than a failover to answer this is not worth waiting for."""
@@ -96,23 +103,58 @@ class Node:
         self._keys.refresh(deadline)
         return self.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, until(deadline), True)
 
-    def prepare(self, deadline: float) -> None:
-        """Comes before each call. Raises `Unavailable` if a learned address does not prove to be in the cluster."""
-        self._keys.refresh(deadline)
-        if not self.cluster_id or now() < self._trusted_until:
-            return
+    def _start(self, channel: grpc.Channel, method: Any, requests: Iterator[Message], headers: Headers, timeout: float) -> Any:
+        """Returns gRPC's call. A learned address has `timeout` to prove that it is in the cluster, and gets no message before that.
+
+        gRPC reconnects silently, so a check before the call would say nothing about the call's connection. But an open call stays on
+        its connection, so a check after it either shares that connection or finds the call already broken."""
+        headers = headers or self._keys.headers
+        if not self.cluster_id:
+            return method(requests, metadata=headers)
+        deadline = now() + timeout
+        is_ours: Future[bool] = Future()
+
+        def held_back() -> Iterator[Message]:
+            if is_ours.result():
+                yield from requests
+
+        if not self._unchecked.acquire(timeout=until(deadline)):
+            raise Unavailable(_LATE, status=grpc.StatusCode.DEADLINE_EXCEEDED)
+        call = None
         try:
-            found = self.features(deadline).cluster_id
-        except (Unavailable, Unauthenticated):
+            call = method(held_back(), metadata=headers)
+            self._check(channel, until(deadline))
+        except BaseException as error:
+            if call is not None:
+                call.cancel()
+            is_ours.set_result(False)
+            if isinstance(error, RuntimeError):
+                # Such a call needs a thread, and none can start while the interpreter exits.
+                raise Unavailable(str(error), status=grpc.StatusCode.UNAVAILABLE) from error
             raise
-        except MetadataError:
+        finally:
+            self._unchecked.release()
+        is_ours.set_result(True)
+        return call
+
+    def _check(self, channel: Any, timeout: float) -> None:
+        ask = channel.unary_unary(_path("GetFeatures"), _serialize, m.GetFeaturesResponse.FromString)
+        try:
+            if channel is self._transfers:
+                # On a slow link, the check waits behind other transfers.
+                check = ask.future(m.GetFeaturesRequest(), timeout, self._keys.headers)
+                self._supervise(check, _Progress())
+                found = check.result().cluster_id
+            else:
+                found = ask(m.GetFeaturesRequest(), min(timeout, self._failover_timeout), self._keys.headers).cluster_id
+        except grpc.FutureCancelledError:
+            raise Unavailable(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None
+        except grpc.RpcError as error:
+            if isinstance(failure := error_of(error, is_read=True), (Unavailable, Unauthenticated)):
+                raise failure from None
             found = ""
         if found != self.cluster_id:
             raise Unavailable(f"{self.endpoint} no longer belongs to this cluster.", status=grpc.StatusCode.UNAVAILABLE)
-        self._trusted_until = now() + _TRUST_SECONDS
-
-    def distrust(self) -> None:
-        self._trusted_until = 0.0
 
     def unary(self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()) -> Answer:
         """`headers`: a request id and the credentials that it belongs to."""
@@ -122,9 +164,16 @@ class Node:
         self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()
     ) -> tuple[Answer, str | None]:
         channel = self._channel if is_read or headers else self._patient
-        method: Any = channel.unary_unary(_path(name), _serialize, answer.FromString)
         try:
-            response, call = method.with_call(request, timeout=timeout, metadata=headers or self._keys.headers)
+            if self.cluster_id:
+                method: Any = channel.stream_unary(_path(name), _serialize, answer.FromString)
+                deadline = now() + timeout
+                call = self._start(
+                    channel, lambda held, metadata: method.future(held, until(deadline), metadata), iter([request]), headers, timeout)
+                response = call.result()
+            else:
+                method = channel.unary_unary(_path(name), _serialize, answer.FromString)
+                response, call = method.with_call(request, timeout=timeout, metadata=headers or self._keys.headers)
         except grpc.RpcError as error:
             raise error_of(error, is_read=is_read) from None
         return response, _level(call)
@@ -136,7 +185,8 @@ class Node:
         """`patience`: how long the node may take to accept the next piece, or to answer."""
         method: Any = self._transfers.stream_unary(_path(name), _serialize, answer.FromString)
         progress = _Progress(repeatable_seconds)
-        call = method.future(progress.feed(requests), metadata=headers or self._keys.headers)
+        call = self._start(self._transfers, method.future, progress.feed(requests), headers, min(patience, until(deadline)))
+        progress.heard = now()
         try:
             self._supervise(call, progress)
             while rest := until(min(deadline, min(progress.waiting_since, now()) + patience)):
@@ -154,20 +204,30 @@ class Node:
 
     def stream(self, name: str, request: Message, answer: type[Answer], timeout: float) -> Answers[Answer]:
         """Returns when the first answer is there."""
+        deadline = now() + timeout
 
         def start(channel: Any) -> Any:
+            if self.cluster_id:
+                return self._start(channel, channel.stream_stream(_path(name), _serialize, answer.FromString), iter([request]), (), timeout)
             return channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._keys.headers)
 
         if isinstance(request, m.WatchRequest):
+            # This holds the watch's place on the connection while it starts.
+            place: Future[None] = Future()
             with self._lock:
                 channel = self._watch_channel()
+                self._watches[channel].add(place)
+            try:
                 call = start(channel)
-                self._watches[channel].add(call)
+                with self._lock:
+                    self._watches[channel].add(call)
+            finally:
+                place.cancel()
             # A node that is cut off from its cluster may answer pings, but stops reporting progress.
-            return Answers(self, call, timeout, patience=request.progress_interval_ms / 1000 + self._failover_timeout)
+            return Answers(self, call, until(deadline), patience=request.progress_interval_ms / 1000 + self._failover_timeout)
         call, progress = start(self._transfers), _Progress()
         self._supervise(call, progress)
-        answers: Answers[Answer] = Answers(self, call, timeout, progress)
+        answers: Answers[Answer] = Answers(self, call, until(deadline), progress)
         if name != "DownloadObject":
             progress.repeatable_until = 0  # No other node can continue a listing.
         return answers
@@ -183,9 +243,9 @@ class Node:
         return channel
 
     def keep_alive(self, requests: Iterator[m.KeepAliveRequest], timeout: float | None = None) -> Any:
-        """Returns gRPC's call, without waiting for the node."""
+        """Returns gRPC's call, without waiting for its first answer."""
         method: Any = self._channel.stream_stream(_path("KeepAlive"), _serialize, m.KeepAliveResponse.FromString)
-        return method(requests, timeout=timeout, metadata=self._keys.headers)
+        return self._start(self._channel, partial(method, timeout=timeout), requests, (), math.inf if timeout is None else timeout)
 
     def _supervise(self, call: Any, progress: _Progress) -> None:
         """Cancels a transfer that has stalled, if the node also stops answering on the other connection."""

@@ -63,6 +63,9 @@ class Nodes:
             raise ValueError("failover_timeout must be from 0.3 to 3600 seconds")
         if isinstance(endpoints, str) or not endpoints:
             raise ValueError("endpoints must be a list of at least one host:port")
+        # gRPC's errors would quote the secret in user:secret@host.
+        if any("@" in endpoint and not endpoint.startswith(("unix:", "unix-abstract:")) for endpoint in endpoints):
+            raise ValueError("endpoints must be host:port, without credentials; pass those as access_key and secret_key")
         if all(endpoint.startswith(("http://", "https://")) for endpoint in endpoints):
             raise ValueError("endpoints must be host:port, without http:// or https://")
         credentials = None
@@ -75,7 +78,8 @@ class Nodes:
         self._features_expire = 0.0
         alarms = Alarms()
         self.members = Members(
-            endpoints, lambda endpoint: Node(endpoint, credentials, keys, alarms, failover_timeout), alarms, tls is not False, discover)
+            endpoints, lambda endpoint, cluster_id: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster_id), alarms,
+            tls is not False, discover)
 
     @property
     def is_coordinated(self) -> bool:
@@ -194,7 +198,7 @@ class Nodes:
             node, keys = self.members.current, self.keys.headers
             failure: MetadataError
             try:
-                node.prepare(deadline)
+                self.keys.refresh(deadline)
                 result = call(node, until(deadline))
                 self.members.note_answer()
                 return result

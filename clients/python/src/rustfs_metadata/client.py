@@ -47,7 +47,8 @@ class Client:
     the clear.
     `timeout`: seconds for a call, with all its attempts; for a stream, each wait for the cluster. Each call can have its own.
     `credentials`: in place of the keys, a function that is called now, before its result expires, and when a node refuses it.
-    `discover`: whether the cluster's other members are used when the endpoints fail. By default they are, except behind a proxy.
+    `discover`: whether the cluster's other members are used when the endpoints fail. By default they are, but only with TLS or on
+    loopback, and not behind a proxy. Without TLS, True sends the keys to whoever has a member's address by then.
     `failover_timeout`: seconds within which a node that is frozen or cut off is left. It does not limit how long a call may take.
 
     A call goes on at another node when one is gone, or could not do it. A write takes effect at most once, and raises `OutcomeUnknown` if

@@ -242,11 +242,13 @@ class Keeper:
         cause = "the node ended the stream"
         keys = self.nodes.keys.headers
         try:
-            node.prepare(now() + self.nodes.failover_timeout)
+            self.nodes.keys.refresh(now() + self.nodes.failover_timeout)
+            call = node.keep_alive(iter(stream.requests.get, None))
             with self.changed:
                 if self._streams.get(node) is not stream:
+                    call.cancel()
                     return
-                stream.call = node.keep_alive(iter(stream.requests.get, None))
+                stream.call = call
             for answer in Answers[m.KeepAliveResponse](node, stream.call):
                 self.nodes.keys.refresh(deadline=0)
                 self.nodes.members.note_answer()
@@ -261,7 +263,6 @@ class Keeper:
                         self._close_streams(keeping=node if any(lease._due < soon for lease in self.leases.values()) else None)
         except (MetadataError, ValueError) as error:
             cause = str(error)
-            node.distrust()
             if isinstance(error, Unauthenticated):
                 with contextlib.suppress(Unavailable):
                     self.nodes.keys.replace(keys, deadline=0)
