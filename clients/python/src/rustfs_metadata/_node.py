@@ -17,7 +17,7 @@ from google.protobuf.message import Message
 from ._clock import Alarms, now, until
 from ._generated import metadata_pb2 as m
 from .credentials import Headers, Keys
-from .errors import MetadataError, OutcomeUnknown, Unauthenticated, Unavailable, error_of
+from .errors import OutcomeUnknown, Unauthenticated, Unavailable, error_of
 
 Result = TypeVar("Result")
 Answer = TypeVar("Answer", bound=Message)
