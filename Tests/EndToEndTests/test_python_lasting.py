@@ -18,7 +18,7 @@ from test_python_coordination import entries, lose, refuse
 
 # isort: split
 import rustfs_metadata as r
-from rustfs_metadata import _members
+from rustfs_metadata import _members, _node
 
 pool, relay = shared.pool, shared.relay
 
@@ -277,6 +277,30 @@ def test_an_address_that_passes_to_another_cluster_gets_no_request(scripted, cal
         with pytest.raises((r.Unavailable, r.OutcomeUnknown)):
             call(client)
     assert {name for each in strangers for name in each.calls} <= {"GetFeatures"}
+
+
+def test_transfers_that_wait_for_their_check_hold_up_no_other_call(scripted, pool, monkeypatch):
+    monkeypatch.setattr(_node, "_UNCHECKED_COUNT_MAX", 1)
+    renewed = m.KeepAliveResponse(results=[{"lease": 1, "ttl_ms": 5000}])
+    given, _ = nodes = [scripted(), scripted(ListObjects=[m.ListObjectsResponse()], KeepAlive=[renewed])]
+    for node in nodes:
+        node.belong("ours", nodes)
+    with connect(given) as client, contextlib.ExitStack() as stack:
+        wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 60, "the member is learned")
+        learned, waits, has_room = client._nodes.members.nodes[1], threading.Event(), threading.Event()
+        stack.callback(has_room.set)
+        check = learned._check
+
+        def wait_for_room(channel, timeout):
+            if channel is learned._transfers:
+                waits.set()
+                has_room.wait()
+            check(channel, timeout)
+
+        learned._check = wait_for_room
+        given.server.stop(None).wait()
+        pool.submit(client.list_objects, "b")
+        assert waits.wait(60) and client.get_bucket("b") and client.keep_alive(1) == 5
 
 
 @pytest.mark.parametrize(("tls", "discover", "count"), [(False, None, 3), (True, None, 5), (False, True, 5)])

@@ -84,7 +84,8 @@ class Node:
         self.endpoint, self.alarms, self._keys, self._failover_timeout = endpoint, alarms, keys, failover_timeout
         # Set if the endpoint was learned: the cluster that it must belong to.
         self.cluster_id = cluster_id
-        self._unchecked = threading.Semaphore(_UNCHECKED_COUNT_MAX)
+        # One for each connection, so that transfers that wait for room cannot hold up a keep-alive.
+        self._unchecked: dict[grpc.Channel, threading.Semaphore] = {}
         connect = partial(_channel, endpoint, credentials, bool(cluster_id), failover_timeout * 2 / 3)
         self._channel = connect(failover_timeout)
         # For writes without a request id. Pings give up after five sixths of the time.
@@ -118,7 +119,8 @@ class Node:
             if is_ours.result():
                 yield from requests
 
-        if not self._unchecked.acquire(timeout=until(deadline)):
+        unchecked = self._unchecked.setdefault(channel, threading.Semaphore(_UNCHECKED_COUNT_MAX))
+        if not unchecked.acquire(timeout=until(deadline)):
             raise Unavailable(_LATE, status=grpc.StatusCode.DEADLINE_EXCEEDED)
         call = None
         try:
@@ -133,7 +135,7 @@ class Node:
                 raise Unavailable(str(error), status=grpc.StatusCode.UNAVAILABLE) from error
             raise
         finally:
-            self._unchecked.release()
+            unchecked.release()
         is_ours.set_result(True)
         return call
 
