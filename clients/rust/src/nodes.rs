@@ -101,7 +101,7 @@ impl Nodes {
         }
         let current = self.endpoints[self.current].clone();
         self.is_confirmed = current == *source || self.is_confirmed && features.cluster_id == self.features.cluster_id;
-        self.endpoints.truncate(self.configured_count);
+        let mut former = self.endpoints.split_off(self.configured_count);
         let is_named = |given: &str| features.members.iter().any(|member| member.endpoint == given);
         self.is_cluster_local |= self.endpoints.iter().any(|given| is_loopback(given) && is_named(given));
         for member in features.members.iter().filter(|member| member.tls == self.uses_tls) {
@@ -111,6 +111,12 @@ impl Nodes {
             if self.learns_members.unwrap_or(is_safe) && is_endpoint(&endpoint) && !self.endpoints.contains(&endpoint) {
                 self.endpoints.push(endpoint);
             }
+        }
+        // A node that restarts in a partition names only its own side, and the others are the way out. The list does not grow by this.
+        let (named_count, former_count) = (self.endpoints.len() - self.configured_count, former.len());
+        if is_ours && named_count * 2 < former_count {
+            former.retain(|endpoint| !self.endpoints.contains(endpoint));
+            self.endpoints.extend(former.into_iter().take(former_count - named_count));
         }
         if self.endpoints.get(self.current) != Some(&current) {
             self.current = self.endpoints.iter().position(|endpoint| *endpoint == current).unwrap_or(0);

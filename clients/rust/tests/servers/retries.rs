@@ -223,6 +223,29 @@ async fn the_client_returns_to_a_configured_node_that_was_promoted() -> Result<(
 }
 
 #[tokio::test]
+async fn a_node_that_restarts_in_a_partition_does_not_erase_the_members() -> Result<()> {
+    let server = with_bucket("restarted").await?.endpoints().remove(0);
+    let member = server.replace("127.0.0.1", "localhost");
+    let named = [&[0x5a, member.len() as u8 + 2, 0x12, member.len() as u8], member.as_bytes()].concat();
+    let has_answered = AtomicBool::new(false);
+    // Only the first answer names the member. It has no features, so a write needs another one.
+    let forget = move |method: &str, part: &mut Received| {
+        if let ("GetFeatures", Received::Message(features)) = (method, part) {
+            let rest = if has_answered.swap(true, SeqCst) { &features[..] } else { &named[..] };
+            *features = [rest, b"\x52\x04ours"].concat().into();
+        }
+        false
+    };
+    let transport = Faulty(Http2::new(60 * SECOND), Arc::new(forget));
+    let client = Client::builder([&server], root()).transport(transport, false).learn_members(true).build()?;
+    keys(&client, "restarted").await?;
+    until(|| client.endpoints().len() == 2).await;
+    client.put_object("restarted", "k", "".into(), default()).await?;
+    assert_eq!(client.endpoints(), [server, member]);
+    Ok(())
+}
+
+#[tokio::test]
 async fn the_client_goes_around_a_tunnel_only_if_asked() -> Result<()> {
     struct Tunnel(Http2, String);
 
