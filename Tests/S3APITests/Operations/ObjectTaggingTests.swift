@@ -204,6 +204,10 @@ struct ObjectTaggingTests {
         #expect(try await service.send(.GET, "/bucket/key?tagging").element("Key") == "b")
         #expect(service.engine.state.withLock { $0.updatesInPlace } == 2)
         headers.remove(name: "x-amz-metadata-directive")
+        headers.replaceOrAdd(name: "x-amz-tagging", value: "c=1")
+        try await service.send(.PUT, "/bucket/key", headers)
+        #expect(try await service.send(.GET, "/bucket/key?tagging").element("Key") == "c")
+        headers = ["x-amz-copy-source": "/bucket/key"]
         #expect(try await service.refusal(.PUT, "/bucket/key", headers)?.code == "InvalidRequest")
     }
 
