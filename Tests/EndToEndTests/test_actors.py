@@ -29,7 +29,8 @@ bootstrap:
 """
 # They leave no record in the feed.
 UNRECORDED = {
-    "CreateMultipartUpload", "UploadPart", "UploadPartCopy", "AbortMultipartUpload", "AcknowledgeReleasedBodies", "GrantLease", "KeepAlive"}
+    "CreateMultipartUpload", "UploadPart", "UploadPartCopy", "AbortMultipartUpload", "AcknowledgeReleasedBodies", "GrantLease", "KeepAlive",
+    "RestoreObject"}
 
 
 class Feed:

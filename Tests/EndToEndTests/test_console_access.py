@@ -48,7 +48,7 @@ def test_policies_of_the_root_account_decide_about_the_cluster(own_server):
         (make_user(server, "tenant", {"Action": "*"}, "alice"), [403, 403, 403, 200]),
     ):
         ask = session(server, keys)
-        replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={}), ask("s3?/")]
+        replies = [ask("overview"), ask("audit"), ask("admin?/metadata/snapshots", "POST", json={"path": "relative"}), ask("s3?/")]
         assert [reply.status_code for reply in replies] == statuses, keys
         assert ask("tenants").status_code == ask("workers").status_code == statuses[1], keys
         assert ask("admin?/iam", "POST", json={"action": "ListUsers"}).status_code in (403, 404)
