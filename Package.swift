@@ -239,7 +239,7 @@ let package = Package(
         program("Benchmarks/http-baseline", ["ArgumentParser", "NIOCore", "NIOHTTP1", "NIOPosix"]),
         program("Benchmarks/raft-core", ["Raft", "ArgumentParser"]),
         program("Benchmarks/raft-log", ["FileAccess", "Raft", "RaftStorage", "ArgumentParser"]),
-        program("Benchmarks/s3-load", ["ArgumentParser", "Crypto", "NIOCore", "NIOPosix"]),
+        program("Benchmarks/s3-load", ["ArgumentParser", "Crypto", "NIOCore", "NIOPosix", "NIOSSL"]),
 
         module("Tests/KeyValueStoreTestKit", ["KeyValueStore", "RandomTestKit"]),
         module("Tests/LogTestKit", ["Logging"]),

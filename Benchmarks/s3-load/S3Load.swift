@@ -2,6 +2,7 @@ import ArgumentParser
 import Glibc
 import NIOCore
 import NIOPosix
+import NIOSSL
 
 /// Sends one kind of request as fast as the answers come, or at a rate, and prints one line of figures.
 ///
@@ -42,12 +43,13 @@ struct S3Load: AsyncParsableCommand {
     @Option var accessKey = "rustfsadmin"
     @Option var secretKey = "rustfsadmin"
     @Option var region = "us-east-1"
+    @Option(help: "Uses TLS, and trusts the authorities in this PEM file.") var caFile: String?
 
     func run() async throws {
         let requests = makeRequests()
         let group = MultiThreadedEventLoopGroup(numberOfThreads: loops)
         // All connect first: under load that takes seconds, in which fewer clients would be measured.
-        let bootstrap = ClientBootstrap(group: group).channelOption(.tcpOption(.tcp_nodelay), value: 1)
+        let bootstrap = try makeBootstrap(group: group)
         var channels: [any Channel] = []
         for number in 0..<connections {
             channels.append(try await bootstrap.connect(host: host, port: port[number % port.count]).get())
@@ -82,6 +84,20 @@ struct S3Load: AsyncParsableCommand {
             seconds: Double((NIODeadline.now() - start).nanoseconds) / 1e9)
         try await group.shutdownGracefully()
         guard results.errors.isEmpty else { throw LoadFailure(errors: results.errors) }
+    }
+
+    private func makeBootstrap(group: MultiThreadedEventLoopGroup) throws -> ClientBootstrap {
+        let bootstrap = ClientBootstrap(group: group).channelOption(.tcpOption(.tcp_nodelay), value: 1)
+        guard let caFile else { return bootstrap }
+        var configuration = TLSConfiguration.makeClientConfiguration()
+        configuration.trustRoots = .file(caFile)
+        let context = try NIOSSLContext(configuration: configuration)
+        let name: String? = (try? SocketAddress(ipAddress: host, port: 0)) == nil ? host : nil
+        return bootstrap.channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.addHandler(NIOSSLClientHandler(context: context, serverHostname: name))
+            }
+        }
     }
 
     /// All endpoints get the same ones: a server takes the `Host` that is signed.
