@@ -1,7 +1,6 @@
 /// A bucket as `apply` works with it.
 struct BucketEntry {
-    let name: String
-    var record: BucketRecord
+    var view: BucketView
     /// What the stored record counts in the digest.
     var recordContribution: StateDigest
     /// Including the changes of the batch in progress.
@@ -9,6 +8,9 @@ struct BucketEntry {
     /// What the counters in the store count in the digest; `nil`: none are stored yet (the bucket was made in this batch).
     var countersContribution: StateDigest?
     var countersAreDirty: Bool
+
+    var name: String { view.name }
+    var record: BucketRecord { view.record }
 
     @inline(__always)
     fileprivate mutating func change<Result>(by body: (inout BucketEntry) -> Result) -> Result { body(&self) }
@@ -39,11 +41,8 @@ struct BucketCache {
 
     subscript(name: String) -> BucketEntry? { current?.name == name ? current : recent[name] ?? older[name] }
 
-    /// Looks at an entry in place, and makes it the current one. - Returns: nil if there is none.
-    @inline(__always)
-    mutating func withRecord<Result>(_ name: String, _ body: (borrowing BucketRecord) -> Result) -> Result? {
-        withEntry(name) { body($0.record) }
-    }
+    /// Makes the entry the current one. - Returns: nil if there is none.
+    mutating func view(of name: String) -> BucketView? { withEntry(name) { $0.view } }
 
     /// Changes an entry in place. - Returns: nil if there is none.
     @inline(__always)
@@ -64,7 +63,7 @@ struct BucketCache {
     }
 
     mutating func update(_ name: String, record: BucketRecord, contribution: StateDigest) {
-        withEntry(name) { ($0.record, $0.recordContribution) = (record, contribution) }
+        withEntry(name) { ($0.view, $0.recordContribution) = (BucketView(name, record), contribution) }
     }
 
     mutating func remove(_ name: String) {

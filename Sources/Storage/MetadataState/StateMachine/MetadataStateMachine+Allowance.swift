@@ -48,8 +48,8 @@ extension MetadataStateMachine {
     private mutating func needsNoMeter(_ change: MetadataChange) -> Bool {
         guard case .putObject(let request) = change else { return false }
         if case .external = request.body { return false }
-        if request.bucket.name.utf8.starts(with: BucketControls.notesPrefix.utf8) { return false }
-        return bucketCache.withRecord(request.bucket.name) { $0.controls.isUnderQuota } == false
+        guard let bucket = bucketCache.view(of: request.bucket.name), !bucket.holdsNotes else { return false }
+        return !bucket.controls.isUnderQuota
     }
 
     /// A bucket of read-through notes is outside its owner's quota, and a node without a source shows it like any other.
@@ -89,11 +89,10 @@ extension MetadataStateMachine {
         guard isMetering else { return [] }
         let meter = Meter()
         writer.meter = meter
-        guard let name, let record = try loadBucket(name, writer)?.record else { return [] }
-        let keys = record.controls.quotas(of: record.id, owner: record.owner.canonicalID).map { $0.key }
-        meter.quotaKeys[record.id] = keys
-        meter.weighsOnlyQueues = keys.isEmpty
-        return keys
+        guard let name, let bucket = try loadBucket(name, writer)?.view else { return [] }
+        meter.quotaKeys[bucket.id] = bucket.quotaKeys
+        meter.weighsOnlyQueues = bucket.quotaKeys.isEmpty
+        return bucket.quotaKeys
     }
 
     func settleMeter(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {

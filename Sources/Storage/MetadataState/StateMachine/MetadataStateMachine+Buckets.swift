@@ -1,15 +1,5 @@
 import KeyValueStore
 
-/// What a change needs to know of its bucket.
-struct BucketView {
-    let name: String
-    let id: BucketID
-    let versioning: BucketVersioning
-    /// The owner's canonical id.
-    let owner: String
-    let controls: BucketControls
-}
-
 extension MetadataStateMachine {
     /// A bucket is deleted with its uploads in progress if they are no more than this: the work of one operation is bounded.
     package static let uploadsAbortedWithBucketCountMax = 1000
@@ -23,20 +13,11 @@ extension MetadataStateMachine {
         _ reference: BucketReference, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketView {
         let version = reference.access == nil ? nil : access?.record.versions[reference.scope]
-        func view(of record: borrowing BucketRecord) -> Result<BucketView, EngineError> {
-            if let refusal = reference.refusal(record, access: version) { return .failure(refusal) }
-            return .success(
-                BucketView(
-                    name: reference.name, id: record.id, versioning: record.versioning, owner: record.owner.canonicalID,
-                    controls: record.controls))
-        }
-        var found = bucketCache.withRecord(reference.name, view)
-        if case nil = found { found = try loadBucket(reference.name, writer).map { view(of: $0.record) } }
-        switch found {
-        case nil: throw .refused(.noSuchBucket)
-        case .failure(let refusal)?: throw .refused(refusal)
-        case .success(let bucket)?: return bucket
-        }
+        var found = bucketCache.view(of: reference.name)
+        if case nil = found { found = try loadBucket(reference.name, writer)?.view }
+        guard let bucket = found else { throw .refused(.noSuchBucket) }
+        try refuse(reference.refusal(bucket.record, access: version))
+        return bucket
     }
 
     mutating func loadBucket(
@@ -51,7 +32,7 @@ extension MetadataStateMachine {
             throw .damaged("BucketCounters", "a bucket has no counters")
         }
         let entry = BucketEntry(
-            name: name, record: bucket.record, recordContribution: bucket.contribution, counters: counters.record,
+            view: BucketView(name, bucket.record), recordContribution: bucket.contribution, counters: counters.record,
             countersContribution: counters.contribution, countersAreDirty: false)
         bucketCache.insert(entry)
         return entry
@@ -95,15 +76,12 @@ extension MetadataStateMachine {
         nextBucketID = BucketID(nextBucketID.value + 1)
         let contribution = writer.put(
             record.encode(), for: KeySchema.bucket(request.name), in: KeySchema.buckets, replacing: nil)
+        let bucket = BucketView(request.name, record)
         bucketCache.insert(
             BucketEntry(
-                name: request.name, record: record, recordContribution: contribution, counters: BucketCounters(),
-                countersContribution: nil,
+                view: bucket, recordContribution: contribution, counters: BucketCounters(), countersContribution: nil,
                 countersAreDirty: true))
         effects.changedBuckets.append(request.name)
-        let bucket = BucketView(
-            name: request.name, id: record.id, versioning: .unversioned, owner: request.owner.canonicalID,
-            controls: record.controls)
         keep(.bucketCreated, of: bucket, context, &writer)
         return .done
     }

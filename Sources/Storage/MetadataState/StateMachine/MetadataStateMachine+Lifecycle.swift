@@ -62,7 +62,7 @@ extension MetadataStateMachine {
         case .current:
             let state = try keyState(bucket, item.key, writer)
             guard state.object?.contribution == item.record else { return }
-            guard let owner = bucketCache.withRecord(bucket.name, { $0.owner }) else {
+            guard let owner = bucketCache.view(of: bucket.name)?.record.owner else {
                 preconditionFailure("a bucket in use is in the cache")
             }
             _ = try hide(state, owner: owner, context, &writer, &effects)

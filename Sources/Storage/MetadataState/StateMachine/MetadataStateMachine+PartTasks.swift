@@ -133,6 +133,8 @@ extension MetadataStateMachine {
 extension PartTask {
     /// Enough to find the queue of released bodies, which outlives the bucket.
     fileprivate var bucketView: BucketView {
-        BucketView(name: bucket, id: BucketID(0), versioning: .unversioned, owner: account, controls: BucketControls())
+        let owner = Owner(canonicalID: account, displayName: "")
+        return BucketView(
+            bucket, BucketRecord(id: BucketID(0), createdMilliseconds: 0, owner: owner, versioning: .unversioned, location: ""))
     }
 }
