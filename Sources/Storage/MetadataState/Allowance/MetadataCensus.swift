@@ -38,7 +38,7 @@ package struct MetadataCensus: Sendable {
         }
         if places.isEmpty { return all }
         for (_, bucket) in try records(reader, KeySchema.buckets, [], [0xFF], BucketRecord.decode) {
-            for (key, _) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner.canonicalID) {
+            for key in bucket.controls.quotaKeys(of: bucket.id, owner: bucket.owner.canonicalID) {
                 if let place = places[key] { all[place].include(bucket.id) }
             }
         }

@@ -34,7 +34,7 @@ extension MetadataReader {
     /// The smaller of the bucket's and its owner's allowances for metadata; nil if neither has a quota.
     package func allowance(of bucket: BucketRecord) throws(MetadataReadError) -> UInt64? {
         var smallest: UInt64?
-        for (key, _) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner.canonicalID) {
+        for key in bucket.controls.quotaKeys(of: bucket.id, owner: bucket.owner.canonicalID) {
             guard let quota = try record(key, in: KeySchema.system, QuotaRecord.decode) else { continue }
             smallest = min(smallest ?? .max, quota.allowance)
         }
@@ -57,9 +57,9 @@ extension MetadataReader {
             if bucket.versioning != .enabled { replaced = try nullVersion(of: request.key, in: bucket)?.record.size }
         }
         let bytes = Int(clamping: request.byteCount) - Int(clamping: replaced ?? 0)
-        for (key, refusal) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner.canonicalID) {
+        for key in bucket.controls.quotaKeys(of: bucket.id, owner: bucket.owner.canonicalID) {
             let quota = try record(key, in: KeySchema.system, QuotaRecord.decode)
-            if quota?.allows(bytes: bytes, objects: isNew ? 1 : 0) == false { throw .failed(refusal) }
+            if quota?.allows(bytes: bytes, objects: isNew ? 1 : 0) == false { throw .failed(EngineError.quotaExceeded(at: key)) }
             if replaced == nil, quota?.isAllowanceFull == true { throw .failed(EngineError.allowanceFull(key)) }
         }
     }

@@ -10,7 +10,7 @@ final class BucketView: Sendable {
     init(_ name: String, _ record: BucketRecord) {
         self.name = name
         self.record = record
-        quotaKeys = record.controls.quotas(of: record.id, owner: record.owner.canonicalID).map { $0.key }
+        quotaKeys = record.controls.quotaKeys(of: record.id, owner: record.owner.canonicalID)
         holdsNotes = name.utf8.starts(with: BucketControls.notesPrefix.utf8)
     }
 

@@ -19,7 +19,7 @@ extension MetadataStateMachine {
         }
         var full: [(key: [UInt8], growth: Int)] = []
         for key in keys {
-            if let record: QuotaRecord = try writer.record(key), record.isAllowanceFull {
+            if let record = try quotas.read(key, writer), record.isAllowanceFull {
                 full.append((key, record.metadata.growth))
             }
         }
@@ -36,7 +36,7 @@ extension MetadataStateMachine {
         let reply = try perform(change, context, &writer, &effects)
         try settleMeter(&writer)
         for (key, growth) in full {
-            guard let record: QuotaRecord = try writer.record(key), record.metadata.growth > growth else { continue }
+            guard let record = try quotas.read(key, writer), record.metadata.growth > growth else { continue }
             writer.rollBack(to: savepoint)
             (self, writer, effects) = before
             throw .refused(EngineError.allowanceFull(key))
@@ -95,15 +95,16 @@ extension MetadataStateMachine {
         return bucket.quotaKeys
     }
 
-    func settleMeter(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
+    mutating func settleMeter(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
         for (key, growth) in try writer.finishMeter().sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
-            try writer.update(key) { (record: inout QuotaRecord?) in record?.metadata.growth &+= growth }
+            try quotas.update(key, &writer) { $0?.metadata.growth &+= growth }
         }
     }
 
     mutating func countMetadata(_ request: CountMetadata, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
         throws(ApplyStop) -> MetadataReply
     {
+        quotas.flush(&writer)
         guard RecordKind(request.quotaKey, in: KeySchema.system) == .quota,
             var record: QuotaRecord = try writer.record(request.quotaKey), record.metadata.epoch == request.epoch,
             record.metadata.inherited == nil

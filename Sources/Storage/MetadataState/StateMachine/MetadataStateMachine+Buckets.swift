@@ -179,6 +179,7 @@ extension MetadataStateMachine {
         let documents = try writer.read(documentsKey, in: KeySchema.system, BucketDocuments.decode)
 
         for upload in uploads { try remove(upload, from: bucket, context, &writer, &effects) }
+        quotas.flush(&writer)
         try writer.update(KeySchema.quota(of: bucket.id)) { $0 = QuotaRecord?.none }
         try writer.update(KeySchema.lifecycle(of: bucket.id)) { $0 = LifecycleProgress?.none }
         try setPlacement(nil, of: bucket.id, &writer)

@@ -3,7 +3,7 @@ import KeyValueStore
 /// The state machine does not evaluate lifecycle rules. It checks that the facts on which a scan decided still hold.
 extension MetadataStateMachine {
     /// New rules begin a new pass.
-    func restartLifecycle(
+    mutating func restartLifecycle(
         of name: String, _ record: inout BucketRecord, hasRules: Bool, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {

@@ -63,7 +63,7 @@ extension MetadataStateMachine {
     }
 
     /// Gives a new version its date, and the protection that it asks for or that its bucket has by default.
-    func protect(
+    mutating func protect(
         _ record: inout VersionRecord, as wanted: ObjectProtection?, in bucket: BucketView, _ context: ChangeContext,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
@@ -78,23 +78,25 @@ extension MetadataStateMachine {
     // MARK: Time
 
     /// The date of something new. Where deadlines count from it, a clock that is behind must not make it older than the `TimeMark`.
-    func time(
+    mutating func time(
         in bucket: BucketView, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> UInt64 {
         guard bucket.controls.hasDeadlines else { return context.timestamp }
-        let mark = try writer.read(KeySchema.timeMark, in: KeySchema.system, TimeMark.decode)
-        return max(context.timestamp, mark?.record.milliseconds ?? 0)
+        let mark = try timeMark.read(KeySchema.timeMark, writer)
+        return max(context.timestamp, mark?.milliseconds ?? 0)
     }
 
-    func startMarkingTime(
+    mutating func startMarkingTime(
         _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
+        timeMark.flush(&writer)
         try writer.update(KeySchema.timeMark) { $0 = $0 ?? TimeMark(milliseconds: context.timestamp) }
     }
 
-    func markTime(
+    mutating func markTime(
         _ request: MarkTime, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
+        timeMark.flush(&writer)
         try writer.update(KeySchema.timeMark) { $0 = request.mark }
         return .done
     }

@@ -24,7 +24,7 @@ extension MetadataStateMachine {
         var buckets: [BucketView] = []
         for name in names { buckets.append(try bucket(BucketReference(name: name, requiredOwner: nil), writer)) }
         let key = request.scope == .account ? KeySchema.quota(ofAccount: request.name) : KeySchema.quota(of: buckets[0].id)
-        var record = try writer.read(key, in: KeySchema.system, QuotaRecord.decode)?.record
+        var record = try quotas.read(key, writer)
         let quota = request.applied(to: record?.quota)
         if quota.isEmpty {
             record = nil
@@ -33,6 +33,7 @@ extension MetadataStateMachine {
             record?.quota = quota
         }
 
+        quotas.flush(&writer)
         try writer.update(key) { $0 = record }
         if keepsLastGoodCopy { _ = try countMetadata(CountMetadata(quotaKey: key, epoch: 0, inherited: 0), &writer) }
         for bucket in buckets {
@@ -79,14 +80,12 @@ extension MetadataStateMachine {
     // MARK: Deciding
 
     /// Refuses a change that would add so much, if a quota of the bucket has no room for it.
-    func requireRoom(
+    mutating func requireRoom(
         in bucket: BucketView, bytes: Int, objects: Int, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        for (key, refusal) in bucket.controls.quotas(of: bucket.id, owner: bucket.owner) {
-            guard let record = try writer.read(key, in: KeySchema.system, QuotaRecord.decode)?.record else {
-                throw .damaged("QuotaRecord", "it is missing")
-            }
-            guard record.allows(bytes: bytes, objects: objects) else { throw .refused(refusal) }
+        for key in bucket.quotaKeys {
+            guard let record = try quotas.read(key, writer) else { throw .damaged("QuotaRecord", "it is missing") }
+            guard record.allows(bytes: bytes, objects: objects) else { throw .refused(EngineError.quotaExceeded(at: key)) }
         }
     }
 
@@ -108,16 +107,16 @@ extension MetadataStateMachine {
 
     /// - Parameter bytes: added with wrap-around, like `CounterChange.bytes`.
     /// - Parameter parts: the weight of the parts that unfinished uploads gain.
-    func charge(
+    mutating func charge(
         _ bucket: BucketView, bytes: UInt64, objects: Int, parts: Int = 0,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         guard bucket.controls.isUnderQuota else { return }
-        let keys = bucket.controls.quotas(of: bucket.id, owner: bucket.owner).map { $0.key }
-        writer.meter?.quotaKeys[bucket.id] = keys
-        for key in keys {
-            try writer.update(key) { (record: inout QuotaRecord?) in
-                if isMetering { record?.metadata.growth &+= parts }
+        writer.meter?.quotaKeys[bucket.id] = bucket.quotaKeys
+        let growth = isMetering ? parts : 0
+        for key in bucket.quotaKeys {
+            try quotas.update(key, &writer) { record in
+                record?.metadata.growth &+= growth
                 record?.byteCount &+= bytes
                 record?.objectCount &+= UInt64(truncatingIfNeeded: objects)
             }
@@ -126,16 +125,20 @@ extension MetadataStateMachine {
 }
 
 extension BucketControls {
-    /// The keys of the quotas that apply, each with the error for exceeding it.
-    func quotas(of bucket: BucketID, owner: String) -> [(key: [UInt8], refusal: EngineError)] {
-        var quotas: [(key: [UInt8], refusal: EngineError)] = []
-        if hasQuota {
-            quotas.append((KeySchema.quota(of: bucket), EngineError(.quotaExceeded, "the bucket's quota is exceeded")))
-        }
-        if hasAccountQuota {
-            quotas.append((KeySchema.quota(ofAccount: owner), EngineError(.quotaExceeded, "the account's quota is exceeded")))
-        }
-        return quotas
+    /// The keys of the quotas that apply.
+    func quotaKeys(of bucket: BucketID, owner: String) -> [[UInt8]] {
+        var keys: [[UInt8]] = []
+        if hasQuota { keys.append(KeySchema.quota(of: bucket)) }
+        if hasAccountQuota { keys.append(KeySchema.quota(ofAccount: owner)) }
+        return keys
+    }
+}
+
+extension EngineError {
+    static func quotaExceeded(at quotaKey: [UInt8]) -> EngineError {
+        quotaKey.starts(with: KeySchema.bucketQuotaPrefix)
+            ? EngineError(.quotaExceeded, "the bucket's quota is exceeded")
+            : EngineError(.quotaExceeded, "the account's quota is exceeded")
     }
 }
 

@@ -8,7 +8,7 @@ package import KeyValueStore
 /// A batch is any number of `apply` and `skip` in one transaction, then `finishBatch`, then the commit:
 ///
 ///     apply(op, at: 8) ─ apply(op, at: 9) ─ finishBatch ─ store.commit ─ effects, replies
-///                                               └ writes counters, bucket number, applied index and digest once
+///                                               └ writes counters, quotas, bucket number, applied index and digest once
 ///
 /// If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value:
 /// discard it, and load another one from the store.
@@ -26,6 +26,10 @@ package struct MetadataStateMachine {
     private var nextBucketContribution: StateDigest?
     private var storedNextBucketID: BucketID
     var bucketCache = BucketCache()
+    /// Only their use waits for the end of the batch. The transaction always shows which quotas there are, and their limits.
+    var quotas = BatchRecords<QuotaRecord>()
+    /// Only for reading.
+    var timeMark = BatchRecords<TimeMark>()
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
     /// A cache for checking `AccessGrounds`, whose records can be large.
@@ -215,6 +219,8 @@ package struct MetadataStateMachine {
                 entry.counters.encode(), for: KeySchema.counters(entry.record.id), in: KeySchema.system,
                 replacing: entry.countersContribution)
         }
+        quotas.flush(&writer)
+        timeMark.flush(&writer)
         if let coordination, coordination != storedCoordination?.record {
             let contribution = writer.put(
                 coordination.encode(), for: KeySchema.coordination, in: KeySchema.system,

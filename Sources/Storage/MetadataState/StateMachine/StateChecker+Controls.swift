@@ -39,7 +39,7 @@ extension StateChecker {
                 let progress = try read(KeySchema.lifecycle(of: bucket.id), in: KeySchema.system, LifecycleProgress.decode)
                 if progress?.bucket.utf8.elementsEqual(name) != true { problem("its lifecycle progress is missing") }
             }
-            for (key, _) in controls.quotas(of: bucket.id, owner: owner) {
+            for key in controls.quotaKeys(of: bucket.id, owner: owner) {
                 let counters = try read(KeySchema.counters(bucket.id), in: KeySchema.system, BucketCounters.decode)
                 for part in [counters, unfinished[bucket.id]] {
                     used[key, default: BucketCounters()].bytes &+= part?.bytes ?? 0
