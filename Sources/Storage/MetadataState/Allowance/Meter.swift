@@ -1,7 +1,7 @@
 import KeyValueStore
 
 /// Weighs the records that one change writes, before and after it. `DigestingTransaction` tells it of every write, so no handler can
-/// forget to. Only parts are charged by their handlers, because their keys do not name a bucket.
+/// forget to. Handlers charge only for parts, whose keys do not name a bucket, and for ordinary puts, which have no meter.
 final class Meter {
     private enum Holder: Hashable {
         case bucket(BucketID)

@@ -12,6 +12,13 @@ enum RecordWeight {
 
     static func ofPart(isExternal: Bool) -> Int { isExternal ? externalPart : part }
 
+    /// Without its parts or its description.
+    static func ofVersion(keyByteCount: Int, _ value: RawSpan) -> Int {
+        // Each later layout adds a number. Without them, a new revision never makes an old version heavier.
+        let numberCount = Int(value.byte(at: VersionRecord.Layout.versionOffset) - VersionRecord.Layout.version)
+        return overhead + keyByteCount + value.byteCount - 8 * numberCount
+    }
+
     /// - Parameter kind: one whose bound is `.allowance`.
     /// - Returns: nil if there is no such record.
     static func of(
@@ -35,8 +42,7 @@ enum RecordWeight {
             case .part: byteCount = try PartRecord.decode(value).weight
             case .version:
                 let head = try VersionRecordHead.decode(value)
-                // Each later layout adds a number. Without them, a new revision never makes an old version heavier.
-                byteCount -= 8 * Int(value.byte(at: VersionRecord.Layout.versionOffset) - VersionRecord.Layout.version)
+                byteCount = RecordWeight.ofVersion(keyByteCount: key.count, value)
                 let isExternal = head.flags.contains(.isExternal)
                 if head.flags.contains(.hasManifest) {
                     byteCount += Int(head.etag.partCount) * RecordWeight.ofPart(isExternal: isExternal)

@@ -59,7 +59,9 @@ extension MetadataReader {
         let bytes = Int(clamping: request.byteCount) - Int(clamping: replaced ?? 0)
         for key in bucket.controls.quotaKeys(of: bucket.id, owner: bucket.owner.canonicalID) {
             let quota = try record(key, in: KeySchema.system, QuotaRecord.decode)
-            if quota?.allows(bytes: bytes, objects: isNew ? 1 : 0) == false { throw .failed(EngineError.quotaExceeded(at: key)) }
+            if quota?.allows(bytes: bytes, objects: isNew ? 1 : 0) == false {
+                throw .failed(EngineError.quotaExceeded(at: key))
+            }
             if replaced == nil, quota?.isAllowanceFull == true { throw .failed(EngineError.allowanceFull(key)) }
         }
     }

@@ -104,6 +104,8 @@ struct CounterChange {
     var versions = 0
     /// Added with wrap-around: a subtraction is the addition of its complement.
     var bytes: UInt64 = 0
+    /// What counts against allowances, if no `Meter` sees it.
+    var weight = 0
 
     mutating func addVersion(size: UInt64) {
         versions += 1

@@ -7,7 +7,7 @@ extension MetadataStateMachine {
         _ change: MetadataChange, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
-        if needsNoMeter(change) { return try perform(change, context, &writer, &effects) }
+        if try needsNoMeter(change, writer) { return try perform(change, context, &writer, &effects) }
         var keys = try startMeter(in: change.bucket?.name, &writer)
         defer { writer.meter = nil }
         if case .createBucket(let request) = change, !request.name.utf8.starts(with: BucketControls.notesPrefix.utf8) {
@@ -44,12 +44,15 @@ extension MetadataStateMachine {
         return reply
     }
 
-    /// Keeps one account's quota from slowing down the plain writes of the others.
-    private mutating func needsNoMeter(_ change: MetadataChange) -> Bool {
+    /// A meter costs more than an ordinary put does. So while no allowance is full, `putObject` charges the weight itself.
+    private mutating func needsNoMeter(_ change: MetadataChange, _ writer: DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> Bool
+    {
         guard case .putObject(let request) = change else { return false }
         if case .external = request.body { return false }
         guard let bucket = bucketCache.view(of: request.bucket.name), !bucket.holdsNotes else { return false }
-        return !bucket.controls.isUnderQuota
+        for key in bucket.quotaKeys where try quotas.read(key, writer)?.isAllowanceFull == true { return false }
+        return true
     }
 
     /// A bucket of read-through notes is outside its owner's quota, and a node without a source shows it like any other.

@@ -50,7 +50,7 @@ extension MetadataStateMachine {
         if !isListed {
             rest.removeAll { kept.contains($0.number) }
             for part in chosen { forget(part, of: uploadID, &writer) }
-            try charge(bucket, bytes: 0 &- size, objects: 0, parts: -chosen.weight, &writer)
+            try charge(bucket, bytes: 0 &- size, objects: 0, weight: -chosen.weight, &writer)
         }
         try remove(
             LoadedUpload(key: uploadKey, id: uploadID, contribution: upload.contribution, parts: rest),

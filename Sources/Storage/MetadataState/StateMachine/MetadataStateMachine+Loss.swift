@@ -29,7 +29,7 @@ extension MetadataStateMachine {
             case .part(let upload, let number):
                 try giveUpPart(KeySchema.part(upload, number), &writer, &effects)
                 let bucket = try bucket(BucketReference(name: lost.bucket, requiredOwner: nil), writer)
-                try charge(bucket, bytes: 0 &- lost.size, objects: 0, parts: -RecordWeight.ofPart(isExternal: false), &writer)
+                try charge(bucket, bytes: 0 &- lost.size, objects: 0, weight: -RecordWeight.ofPart(isExternal: false), &writer)
             }
             try settleMeter(&writer)
         } catch { throw Self.failure(error) }

@@ -136,7 +136,7 @@ extension MetadataStateMachine {
             record.location = .stored(stored.id)
             try addReference(to: stored, from: .part(key: key), &writer, &effects)
         }
-        try charge(bucket, bytes: size &- oldSize, objects: 0, parts: record.weight - (old?.record.weight ?? 0), &writer)
+        try charge(bucket, bytes: size &- oldSize, objects: 0, weight: record.weight - (old?.record.weight ?? 0), &writer)
         writer.put(record.encode(), for: key, in: KeySchema.parts, replacing: old?.contribution)
         return .done
     }
@@ -164,7 +164,7 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        try charge(bucket, bytes: 0 &- upload.parts.byteCount, objects: -1, parts: -upload.parts.weight, &writer)
+        try charge(bucket, bytes: 0 &- upload.parts.byteCount, objects: -1, weight: -upload.parts.weight, &writer)
         if kept.bits.isEmpty, takeParts(upload.parts.count) {
             for part in upload.parts {
                 try releaseContent(of: part, upload.id, upload.key, in: bucket, context, &writer, &effects)

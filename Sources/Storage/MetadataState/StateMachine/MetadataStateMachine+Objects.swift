@@ -43,7 +43,13 @@ extension MetadataStateMachine {
             record.flags.insert(.hasSingleBody)
             record.bodyID = stored.id
         }
-        let versionID = try place(&record, NewContent(inlineBytes: request.body), over: state, context, &writer, &effects)
+        // See `needsNoMeter`.
+        let weighs = isMetering && bucket.controls.isUnderQuota && writer.meter === nil
+        let meters = weighs && !state.isSimpleToReplace
+        if meters { try startMeter(in: bucket.name, &writer) }
+        let versionID = try place(
+            &record, NewContent(inlineBytes: request.body), over: state, weighs: weighs && !meters, context, &writer, &effects)
+        if meters { try settleMeter(&writer) }
         return .put(Self.result(record, versionID, bucket))
     }
 

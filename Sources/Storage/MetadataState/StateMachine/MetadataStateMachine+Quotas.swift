@@ -102,18 +102,19 @@ extension MetadataStateMachine {
         _ change: CounterChange, in bucket: BucketView, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         bucketCache.change(bucket.name, change)
-        if bucket.controls.isUnderQuota { try charge(bucket, bytes: change.bytes, objects: change.objects, &writer) }
+        guard bucket.controls.isUnderQuota else { return }
+        try charge(bucket, bytes: change.bytes, objects: change.objects, weight: change.weight, &writer)
     }
 
     /// - Parameter bytes: added with wrap-around, like `CounterChange.bytes`.
-    /// - Parameter parts: the weight of the parts that unfinished uploads gain.
+    /// - Parameter weight: of records that no `Meter` weighs, such as the parts of unfinished uploads.
     mutating func charge(
-        _ bucket: BucketView, bytes: UInt64, objects: Int, parts: Int = 0,
+        _ bucket: BucketView, bytes: UInt64, objects: Int, weight: Int = 0,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         guard bucket.controls.isUnderQuota else { return }
         writer.meter?.quotaKeys[bucket.id] = bucket.quotaKeys
-        let growth = isMetering ? parts : 0
+        let growth = isMetering ? weight : 0
         for key in bucket.quotaKeys {
             try quotas.update(key, &writer) { record in
                 record?.metadata.growth &+= growth

@@ -12,6 +12,8 @@ struct StoredVersion {
     let contribution: StateDigest
     let revision: UInt64
     let lease: UInt64
+    /// See `RecordWeight.ofVersion`.
+    let weight: Int
 }
 
 /// One key of a bucket, and its newest version before the change.
@@ -24,6 +26,12 @@ struct KeyState {
 
     /// The object that conditions and readers see: none under a delete marker.
     var object: StoredVersion? { newest.flatMap { $0.head.isDeleteMarker ? nil : $0 } }
+
+    /// Whether a new version certainly replaces none that has parts or an external body, whose weight only a `Meter` can tell.
+    var isSimpleToReplace: Bool {
+        guard bucket.versioning != .enabled, let flags = newest?.head.flags else { return true }
+        return flags.contains(.isNull) && !flags.contains(.isExternal) && !flags.contains(.hasManifest)
+    }
 }
 
 // How versions of a key are ordered and found.
@@ -120,13 +128,15 @@ extension MetadataStateMachine {
         }
     }
 
-    private typealias Front = (head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64))
+    private typealias Front = (
+        head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int
+    )
 
     private static func decodeHead(
         _ bytes: RawSpan
     ) throws(RecordDamage) -> Front {
         let head = try VersionRecordHead.decode(bytes)
-        return (head, head.bodyID(in: bytes), head.stamp(in: bytes))
+        return (head, head.bodyID(in: bytes), head.stamp(in: bytes), RecordWeight.ofVersion(keyByteCount: 0, bytes))
     }
 
     private static func storedVersion(
@@ -136,7 +146,7 @@ extension MetadataStateMachine {
         return StoredVersion(
             key: key, position: position, head: stored.record.head, bodyID: stored.record.bodyID,
             contribution: stored.contribution, revision: revision == 0 ? stored.contribution.legacyRevision : revision,
-            lease: lease)
+            lease: lease, weight: key.count + stored.record.weightWithoutKey)
     }
 
     // MARK: Placing
@@ -144,9 +154,11 @@ extension MetadataStateMachine {
     /// Writes a version as the key's newest one, and removes the one that it replaces. Nothing is refused from here on.
     ///
     /// - Parameter record: all but its revision and whether it is the null version, which are added.
+    /// - Parameter weighs: charges the weight of the two records, for a change that has no `Meter`.
     /// - Returns: the id that the version has.
     mutating func place(
-        _ record: inout VersionRecord, _ content: NewContent, over state: KeyState, _ context: ChangeContext,
+        _ record: inout VersionRecord, _ content: NewContent, over state: KeyState, weighs: Bool = false,
+        _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> ObjectVersionID {
         let isUnversioned = state.bucket.versioning == .unversioned
@@ -177,8 +189,12 @@ extension MetadataStateMachine {
             try dropContent(of: replaced, state, keepsInline: keepsInline, context, &writer, &effects)
             if !isSameKey { writer.delete(replaced.key, in: KeySchema.objects, removing: replaced.contribution) }
         }
-        writer.put(
-            record.encode(), for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
+        let value = record.encode()
+        if weighs {
+            let weight = unsafe RecordWeight.ofVersion(keyByteCount: key.count, value.span.bytes)
+            change.weight = weight - (replaced?.weight ?? 0)
+        }
+        writer.put(value, for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
         try putContent(content, record, key, &writer, &effects)
         if record.flags.contains(.isExternal) { try referToBodies(of: key, record.flags, account: state.bucket.owner, &writer) }
         try count(change, in: state.bucket, &writer)
