@@ -35,6 +35,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
             name: Self.name, descriptorSet: MetadataProtos.descriptorSet, onFailure: logRefusal,
             account: { [self] context in account(of: context) },
             identify: { [self] record, context in identify(&record, context) },
+            checkCluster: { [self] named, context in refusal(ofCallFor: named, context) },
             methods: takingTurns(calls.mapValues(\.method)))
     }
 

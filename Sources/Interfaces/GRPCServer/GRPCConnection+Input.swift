@@ -39,6 +39,9 @@ extension GRPCConnection {
         }
         guard isAssigned else { return refuse(call, beyondShareOf: "connections") }
         guard admit(call, adding: GRPCCall.overheadByteCount) else { return }
+        if case .success(let head) = head, let cluster = head.cluster, let refusal = method?.checkCluster?(cluster, context) {
+            return end(call, refusal)
+        }
         switch method?.handler {
         case nil: end(call, GRPCStatus(.unimplemented, "The server has no such method."))
         case .stream(let respond): run(call) { try await respond($0.context, $1) }

@@ -26,11 +26,13 @@ package struct GRPCService: Sendable {
     ///   - onFailure: is told of each call that ends with an error, on its event loop.
     ///   - account: whose memory a call takes, as its `authorization` header proves. Nil: the caller is not known.
     ///   - identify: adds the caller to a call's record.
+    ///   - checkCluster: may refuse a call that names a cluster, before its handler runs.
     /// - Throws: if the descriptors cannot be read.
     package init(
         name: String, descriptorSet: String, onFailure: @escaping @Sendable (GRPCStatus, GRPCContext) -> Void,
         account: @escaping @Sendable (GRPCContext) -> String? = { _ in nil },
-        identify: (@Sendable (inout RequestRecord, GRPCContext) -> Void)? = nil, methods: [String: GRPCMethod]
+        identify: (@Sendable (inout RequestRecord, GRPCContext) -> Void)? = nil,
+        checkCluster: (@Sendable (String, GRPCContext) -> GRPCStatus?)? = nil, methods: [String: GRPCMethod]
     ) throws {
         self.init(name: name, methods: methods)
         for (method, shape) in try GRPCMessageShape.ofMethods(of: name, in: descriptorSet) {
@@ -38,6 +40,7 @@ package struct GRPCService: Sendable {
             self.methods[method]?.onFailure = onFailure
             self.methods[method]?.account = account
             self.methods[method]?.identify = identify
+            self.methods[method]?.checkCluster = checkCluster
         }
     }
 }
@@ -66,6 +69,7 @@ package struct GRPCMethod: Sendable {
     private(set) var isUpload = false
     fileprivate(set) var account: (@Sendable (GRPCContext) -> String?)?
     fileprivate(set) var identify: (@Sendable (inout RequestRecord, GRPCContext) -> Void)?
+    fileprivate(set) var checkCluster: (@Sendable (String, GRPCContext) -> GRPCStatus?)?
     /// What records call it.
     var name = ""
     /// What a unary call with this message reserves for its response. Nil: the response is no larger than the request.

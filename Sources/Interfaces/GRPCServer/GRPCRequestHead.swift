@@ -5,6 +5,8 @@ package import NIOHPACK
 package struct GRPCRequestHead {
     package private(set) var path = ""
     package private(set) var timeout: TimeAmount?
+    /// The cluster that the call is meant for.
+    private(set) var cluster: String?
 
     /// Why the headers begin no call.
     package enum Refusal: Error, Equatable {
@@ -26,6 +28,7 @@ package struct GRPCRequestHead {
                     throw .grpc(GRPCStatus(.internal, "grpc-timeout must be 1 to 8 digits and a unit."))
                 }
                 self.timeout = timeout
+            case 19 where name == "x-rustfs-cluster-id": cluster = value
             default: break
             }
         }

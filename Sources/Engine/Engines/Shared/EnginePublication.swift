@@ -9,6 +9,7 @@ package final class EnginePublication: Sendable {
     private let bell: ViewBell
     private let isWithheld = Atomic<Bool>(false)
     private let lacksQuorum = Atomic<Bool>(false)
+    private let clusterID = Atomic<UInt64>(0)
 
     package init(_ view: EngineView) {
         current = Mutex(view)
@@ -33,6 +34,14 @@ package final class EnginePublication: Sendable {
         lacksQuorum.store(isCutOff, ordering: .relaxed)
         bell.setHurrying(isCutOff)
     }
+
+    /// Nil on a single node, and until the node has joined one. No cluster has the id 0.
+    package var cluster: UInt64? {
+        let id = clusterID.load(ordering: .relaxed)
+        return id == 0 ? nil : id
+    }
+
+    package func join(cluster: UInt64) { clusterID.store(cluster, ordering: .relaxed) }
 
     /// Of the newest view, even if that is withheld; nil after `close`.
     package var applied: AppliedRecord? { current.withLock { $0?.applied } }

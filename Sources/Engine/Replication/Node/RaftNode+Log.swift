@@ -1,5 +1,6 @@
 import BodyCore
 import BodyReplication
+import Engines
 import Logging
 import MetadataState
 import NIOPosix
@@ -84,6 +85,7 @@ extension RaftNode {
 
     func joined(_ cluster: ClusterID) {
         transport.join(cluster: cluster.rawValue)
+        publication.join(cluster: cluster.rawValue)
         log.finished()
     }
 

@@ -160,6 +160,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             bulk, node: opened.identity.node, store: opened.bodies.store, ledger: opened.bodies.ledger,
             hold: opened.bodies.hold, reserve: opened.bodies.reserve, threads: opened.bodies.threads,
             settings: opened.bodies.settings, logger: opened.configuration.logger)
+        if let cluster = opened.replica.local.cluster { publication.join(cluster: cluster.rawValue) }
         fetchThread.start()
         snapshotThread.start()
         removeReplacedStores()
