@@ -1,7 +1,9 @@
 // Below `ClusterVersion.storeCalls` nothing has a long entity tag, so a condition on one can be logged as matching nothing.
+// The upgrade and a put of that tag may still overtake the entry. `If-Match` then fails as it would have a moment earlier, but
+// `If-None-Match` must protect the new object, so it keeps a fingerprint of the tag.
 
 extension MetadataOperation.Payload {
-    /// The same changes, with `.foreign` for each long tag that they compare.
+    /// The same changes, without the long tags that they compare.
     package var withoutLongMatches: Self {
         switch self {
         case .change(let change): .change(change.withoutLongMatches)
@@ -46,6 +48,13 @@ extension MetadataChange {
 extension WriteConditions {
     fileprivate mutating func replaceLongMatches() {
         ifMatch = ifMatch.map { $0.isLong ? ETagMatch.foreign : $0 }
-        ifNoneMatch = ifNoneMatch.map { $0.isLong ? ETagMatch.foreign : $0 }
+        for case (let place, .tag(let tag)) in ifNoneMatch.enumerated() where tag.isLong {
+            ifNoneMatch[place] = .tag(tag.fingerprint)
+        }
     }
+}
+
+extension EntityTag {
+    /// A short tag that stands for this long one. No upload has so many parts.
+    var fingerprint: EntityTag { EntityTag(high: high &+ tailHigh, low: low &+ tailLow &+ UInt64(partCount), partCount: .max) }
 }

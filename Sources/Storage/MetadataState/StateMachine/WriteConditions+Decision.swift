@@ -14,7 +14,8 @@ extension WriteConditions {
         if !ifMatch.isEmpty, !ifMatch.contains(where: { $0.matches(object.etag) }) {
             return EngineError(.preconditionFailed, "If-Match")
         }
-        if ifNoneMatch.contains(where: { $0.matches(object.etag) }) {
+        if ifNoneMatch.contains(where: { $0.matches(object.etag) || object.etag.isLong && $0.matches(object.etag.fingerprint) })
+        {
             return EngineError(.preconditionFailed, "If-None-Match")
         }
         // HTTP dates have whole seconds.

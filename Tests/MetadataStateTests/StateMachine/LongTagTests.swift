@@ -1,0 +1,24 @@
+import MetadataState
+import Testing
+
+@Suite struct LongTagTests {
+    @Test("An If-None-Match that was logged for older members protects an object that overtook it", arguments: [true, false])
+    func overtaken(isSameTag: Bool) throws {
+        let stored = EntityTag(digest: Array(0..<32))
+        let named = isSameTag ? stored : EntityTag(digest: Array(0..<31) + [0])
+        let put = Sample.put("b", "k", Sample.inline("late"), conditions: WriteConditions(ifNoneMatch: [.tag(named)]))
+        let older = MetadataOperation.Payload.change(put).withoutLongMatches
+        #expect(older.neededVersion < ClusterVersion(14))
+        guard case .change(let late) = older else {
+            Issue.record("It is no longer a single change")
+            return
+        }
+        var harness = try ApplyHarness()
+        try harness.make(Sample.createBucket("b"))
+        try harness.make(
+            PutObject(
+                bucket: Sample.bucket, key: Sample.key("k"), body: Sample.external("far"), etag: stored, owner: Sample.owner
+            ).change)
+        if isSameTag { #expect(try harness.refusal(late) == .preconditionFailed) } else { try harness.make(late) }
+    }
+}
