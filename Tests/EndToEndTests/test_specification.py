@@ -123,7 +123,7 @@ def test_a_single_node_starts_from_any_directory(make):
     work_in(node, "second")
     restart(node)
     assert node.client().request("HEAD", "/kept").status == 200
-    assert not list((node.directory / "second").iterdir())
+    assert [path.name[:8] for path in (node.directory / "second/data").iterdir()] == ["STARTED+"]
     node.stop()
     options = ["--config", node.configuration_path, "--data-dir", node.data / BESIDE, "--path", node.directory / "cold.snap"]
     subprocess.run([BINARY, "snapshot", "create", *options], check=True, timeout=120)
@@ -145,6 +145,22 @@ def test_a_node_that_began_in_the_working_directory_stays_there(make):
     node.stop()
     shutil.rmtree(node.data)
     assert is_refused(node)
+
+
+@pytest.mark.parametrize("keeps_mount_points", [False, True])
+def test_a_node_beside_its_stores_does_not_start_without_their_disk(make, keeps_mount_points):
+    node, = make(1, engine="local")
+    restart(node)
+    assert node.client().request("PUT", "/kept").status == 200
+    node.stop()
+    disk = node.data.rename(node.directory / "unmounted")
+    if keeps_mount_points:
+        (node.data / "rustfs/metadata/kv").mkdir(parents=True)
+    assert is_refused(node)
+    shutil.rmtree(node.data, ignore_errors=True)
+    disk.rename(node.data)
+    restart(node)
+    assert node.client().request("HEAD", "/kept").status == 200
 
 
 def test_relative_stores_keep_the_relative_data_directory(make):

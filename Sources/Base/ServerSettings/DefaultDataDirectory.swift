@@ -5,7 +5,7 @@ import Glibc
 ///
 /// A file that gives every store an absolute path must not depend on the working directory, so a new node keeps its identity
 /// beside `kv_path`. A node that has started with `./data` stays there. The directories' marks refuse a wrong combination.
-enum DefaultDataDirectory {
+package enum DefaultDataDirectory {
     static let relative = "./data"
     /// One of these shows that a node has used a directory, or that it was prepared for one.
     private static let nodeFiles = ["DIRECTORIES", "IDENTITY", "JOIN", "RESTORING", "ACCEPT", "CLUSTER_EXISTS", "master.key"]
@@ -29,11 +29,37 @@ enum DefaultDataDirectory {
         guard stores.allSatisfy({ $0.hasPrefix("/") }), !belongsToNode(relative) else { return relative }
         // A first start was interrupted, or the operator has made it.
         if device(of: beside) != nil { return beside }
+        if let note = startNote(for: beside), device(of: note) != nil { return beside }
         guard stores.allSatisfy({ isUnused($0) }) else { return relative }
         guard let own = device(of: stores[0]) else { return beside }
         // What lies beside a mounted volume may not outlast the container.
         let parent = "/\(parts.dropLast().joined(separator: "/"))"
         return own == device(of: parent) && FileManager.default.isWritableFile(atPath: parent) ? beside : relative
+    }
+
+    /// Notes in `./data` that a node runs beside its stores, since nothing else remains of it when their disk is not mounted.
+    /// A working directory that cannot be written gets no note.
+    package static func noteStart(_ configuration: ServerConfiguration) {
+        guard let path = configuration.startNote else { return }
+        _ = unsafe mkdir(relative, 0o700)
+        let file = unsafe open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard file >= 0 else { return }
+        _ = fsync(file)
+        _ = close(file)
+    }
+
+    /// Why a server must not start as a new node; nil if it may.
+    package static func refusal(_ configuration: ServerConfiguration) -> String? {
+        guard let path = configuration.startNote, device(of: path) != nil, !belongsToNode(configuration.dataDirectory) else {
+            return nil
+        }
+        return
+            "is not set, and the node that ran in \(configuration.dataDirectory) is missing. Check that its disk is mounted. "
+            + "To start a new, empty node instead, remove \(path)"
+    }
+
+    static func startNote(for directory: String) -> String? {
+        directory == relative ? nil : "\(relative)/STARTED\(String(directory.map { $0 == "/" ? "+" : $0 }))"
     }
 
     private static func belongsToNode(_ directory: String) -> Bool {

@@ -89,6 +89,7 @@ extension ServerConfiguration {
             bootstrap: bootstrap.value)
         self.readThrough = readThrough
         self.outbound = outbound
+        if !data.isGiven { startNote = DefaultDataDirectory.startNote(for: directory) }
     }
 }
 

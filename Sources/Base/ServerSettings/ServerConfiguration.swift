@@ -19,6 +19,8 @@ package struct ServerConfiguration: Sendable, Equatable {
     package var notifications: Notifications
     package var readThrough: ReadThrough?
     package var outbound = OutboundPolicy()
+    /// The path of the file that `DefaultDataDirectory.noteStart` creates; nil if the node needs none.
+    var startNote: String?
     package var log: Log
     package var storage: Storage
     package var stores: [Store]

@@ -131,6 +131,7 @@ struct Serve: AsyncParsableCommand {
         return try ServerConfiguration.load(
             file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
             check: { configuration, report in
+                if let refusal = DefaultDataDirectory.refusal(configuration) { report(.error, "data_dir", refusal) }
                 TLSFileCheck.run(configuration, report)
                 NodeAccessLog.check(configuration, report)
                 BootstrapCheck.run(configuration, report)

@@ -119,6 +119,7 @@ private struct Node: Service {
         _ engine: some ServedEngine, masterSecrets loaded: [String]?, on loops: MultiThreadedEventLoopGroup,
         startPeers: @escaping () async throws -> SocketAddress? = { nil }, leave: @escaping () async -> Void = {}
     ) async throws {
+        DefaultDataDirectory.noteStart(configuration)
         let masterSecrets: [String]
         do { masterSecrets = try loaded ?? MasterSecrets.create(configuration) } catch {
             await engine.close()
