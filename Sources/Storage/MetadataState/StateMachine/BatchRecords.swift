@@ -1,8 +1,8 @@
 import KeyValueStore
 
-/// Records of `system` that most operations of a batch use. Each is read once and written once a batch.
+/// Records of `system` that most operations of a batch use. Each is read and written at most once a batch.
 ///
-/// It is part of the state machine's value, so it is rolled back and discarded with that, and it is empty between batches.
+/// It is part of the state machine's value, so it is rolled back and discarded with that.
 /// Until `flush`, the transaction shows a changed record as it was. Call that before writing one in any other way.
 struct BatchRecords<Record: FieldRecord> {
     private struct Entry {

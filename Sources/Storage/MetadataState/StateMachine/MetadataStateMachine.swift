@@ -28,7 +28,7 @@ package struct MetadataStateMachine {
     var bucketCache = BucketCache()
     /// Only their use waits for the end of the batch. The transaction always shows which quotas there are, and their limits.
     var quotas = BatchRecords<QuotaRecord>()
-    /// Only for reading.
+    /// Only for reading, so it is kept from batch to batch.
     var timeMark = BatchRecords<TimeMark>()
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
@@ -220,7 +220,6 @@ package struct MetadataStateMachine {
                 replacing: entry.countersContribution)
         }
         quotas.flush(&writer)
-        timeMark.flush(&writer)
         if let coordination, coordination != storedCoordination?.record {
             let contribution = writer.put(
                 coordination.encode(), for: KeySchema.coordination, in: KeySchema.system,
