@@ -83,6 +83,14 @@ package struct BucketReference: Hashable, Sendable {
     /// What the change feed says of a change in the bucket. `nil`: its owner made it. It travels as the operation's (`MetadataOperation.cause`).
     package var cause: ChangeCause?
 
+    init(
+        name: String, requiredOwner: String?, documents: CommitPosition?, access: CommitPosition?, keepsBody: Bool,
+        ignoresDocuments: Bool, scope: AccessScope
+    ) {
+        (self.name, self.requiredOwner, self.documents, self.access) = (name, requiredOwner, documents, access)
+        (self.keepsBody, self.ignoresDocuments, self.scope) = (keepsBody, ignoresDocuments, scope)
+    }
+
     package init(name: String, requiredOwner: String?, access: CommitPosition? = nil) {
         self.name = name
         self.requiredOwner = requiredOwner

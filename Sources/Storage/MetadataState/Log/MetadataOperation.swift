@@ -15,7 +15,7 @@ package struct MetadataOperation: Hashable, Sendable {
     package var payload: Payload
     /// The nodes that hold the stored body that the payload names, as its proposer knows; ascending. Empty where it names none, and on a
     /// single node.
-    package var bodyHolders: [UInt64] = []
+    package var bodyHolders: [UInt64]
     /// For the change feed. `nil`: the owner of the bucket asked for it, and an object was put in the plain way.
     package var cause: ChangeCause?
 
@@ -31,10 +31,12 @@ package struct MetadataOperation: Hashable, Sendable {
         case transaction([MetadataChange])
     }
 
-    package init(opID: UInt64, timestamp: UInt64, payload: Payload) {
+    package init(opID: UInt64, timestamp: UInt64, payload: Payload, bodyHolders: [UInt64] = [], cause: ChangeCause? = nil) {
         self.opID = opID
         self.timestamp = timestamp
         self.payload = payload
+        self.bodyHolders = bodyHolders
+        self.cause = cause
     }
 
     package init(opID: UInt64, timestamp: UInt64, change: MetadataChange) {

@@ -28,9 +28,7 @@ extension MetadataOperation {
         let holders = version == Self.layoutVersion ? [] : try decoder.readHolders(countMin: cause == nil ? 1 : 0)
         let payload = try decoder.readPayload(opType)
         try decoder.expectEnd()
-        self.init(opID: opID, timestamp: timestamp, payload: payload)
-        bodyHolders = holders
-        self.cause = cause
+        self.init(opID: opID, timestamp: timestamp, payload: payload, bodyHolders: holders, cause: cause)
     }
 }
 
@@ -115,28 +113,31 @@ struct OperationDecoder: ~Escapable {
     // MARK: What requests are made of
 
     mutating func readBucket() throws(DecodingError) -> BucketReference {
-        var bucket = BucketReference(name: try readText(), requiredOwner: nil)
+        let name = try readText()
         var kind = try readUInt8()
-        if kind == 5 {
-            bucket.keepsBody = true
-            kind = try readUInt8()
-        }
+        let keepsBody = kind == 5
+        if keepsBody { kind = try readUInt8() }
+        var access: CommitPosition?
+        var scope = AccessScope.all
         if kind == 3 || kind == 4 {
-            bucket.access = try readPosition()
+            access = try readPosition()
             if kind == 4 {
-                bucket.scope = AccessScope(rawValue: try readUInt64())
-                guard bucket.scope != .all else { throw DecodingError("a scope names no account") }
+                scope = AccessScope(rawValue: try readUInt64())
+                guard scope != .all else { throw DecodingError("a scope names no account") }
             }
             kind = try readUInt8()
         }
+        var owner: String?
+        var documents: CommitPosition?
         switch kind {
         case 0: break
-        case 1: bucket.requiredOwner = try readText()
-        case 2: bucket.documents = try readPosition()
-        case 6: (bucket.requiredOwner, bucket.ignoresDocuments) = (try readText(), true)
+        case 1, 6: owner = try readText()
+        case 2: documents = try readPosition()
         default: throw DecodingError("a caller's right is of an unknown kind")
         }
-        return bucket
+        return BucketReference(
+            name: name, requiredOwner: owner, documents: documents, access: access, keepsBody: keepsBody,
+            ignoresDocuments: kind == 6, scope: scope)
     }
 
     mutating func readRecord<Record: FieldRecord>() throws(DecodingError) -> Record {

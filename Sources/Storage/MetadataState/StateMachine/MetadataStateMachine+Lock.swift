@@ -72,7 +72,8 @@ extension MetadataStateMachine {
         record.backdatingMilliseconds = keepsLastGoodCopy ? now - record.modifiedMilliseconds : 0
         var lock = wanted?.lock ?? ObjectLock()
         if lock.retention == nil { lock.retention = bucket.controls.defaultRetention?.retention(from: now) }
-        record.protection = ObjectProtection(lock: lock, encryption: wanted?.encryption)
+        let isAsWanted = wanted?.isEncrypted == true && wanted?.originalMilliseconds == nil && wanted?.lock == lock
+        record.protection = isAsWanted ? wanted : ObjectProtection(lock: lock, encryption: wanted?.encryption)
     }
 
     // MARK: Time

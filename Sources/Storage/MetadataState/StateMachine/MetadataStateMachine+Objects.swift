@@ -50,7 +50,11 @@ extension MetadataStateMachine {
         let versionID = try place(
             &record, NewContent(inlineBytes: request.body), over: state, weighs: weighs && !meters, context, &writer, &effects)
         if meters { try settleMeter(&writer) }
-        return .put(Self.result(record, versionID, bucket))
+        // `result` would copy the whole record.
+        return .put(
+            PutObjectResult(
+                versionID: versionID, etag: request.etag, size: size, lastModifiedMilliseconds: record.modifiedMilliseconds,
+                checksum: request.checksum, bucketVersioning: bucket.versioning, revision: record.revision))
     }
 
     static func result(_ record: borrowing VersionRecord, _ versionID: ObjectVersionID, _ bucket: BucketView) -> PutObjectResult

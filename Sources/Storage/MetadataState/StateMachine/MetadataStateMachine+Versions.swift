@@ -2,8 +2,13 @@ import BodyIdentity
 import KeyValueStore
 import NIOCore
 
-/// A version as it stands in the store: what is needed to judge, replace or remove it.
-struct StoredVersion {
+/// A version as it stands in the store: what is needed to judge, replace or remove it. A class, because it is large and
+/// passed around a lot.
+final class StoredVersion {
+    fileprivate typealias Front = (
+        head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int
+    )
+
     /// Its key in `objects`, `manifests` and `inline`.
     let key: [UInt8]
     let position: CommitPosition
@@ -14,6 +19,17 @@ struct StoredVersion {
     let lease: UInt64
     /// See `RecordWeight.ofVersion`.
     let weight: Int
+
+    fileprivate init(_ key: [UInt8], _ position: CommitPosition, _ stored: Stored<Front>) {
+        self.key = key
+        self.position = position
+        head = stored.record.head
+        bodyID = stored.record.bodyID
+        contribution = stored.contribution
+        revision = stored.record.stamp.revision == 0 ? stored.contribution.legacyRevision : stored.record.stamp.revision
+        lease = stored.record.stamp.lease
+        weight = key.count + stored.record.weightWithoutKey
+    }
 }
 
 /// One key of a bucket, and its newest version before the change.
@@ -82,7 +98,7 @@ extension MetadataStateMachine {
             guard let position = unsafe KeySchema.versionPosition(in: key.span.bytes) else {
                 throw .damaged("VersionRecord", "its key is malformed")
             }
-            found = Self.storedVersion(key, position, stored)
+            found = StoredVersion(key, position, stored)
             return false
         }
         return found
@@ -99,7 +115,7 @@ extension MetadataStateMachine {
         _ key: [UInt8], at position: CommitPosition, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> StoredVersion? {
         guard let stored = try writer.read(key, in: KeySchema.objects, Self.decodeHead) else { return nil }
-        return Self.storedVersion(key, position, stored)
+        return StoredVersion(key, position, stored)
     }
 
     /// The version that S3 calls `null`.
@@ -128,25 +144,11 @@ extension MetadataStateMachine {
         }
     }
 
-    private typealias Front = (
-        head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int
-    )
-
     private static func decodeHead(
         _ bytes: RawSpan
-    ) throws(RecordDamage) -> Front {
+    ) throws(RecordDamage) -> StoredVersion.Front {
         let head = try VersionRecordHead.decode(bytes)
         return (head, head.bodyID(in: bytes), head.stamp(in: bytes), RecordWeight.ofVersion(keyByteCount: 0, bytes))
-    }
-
-    private static func storedVersion(
-        _ key: [UInt8], _ position: CommitPosition, _ stored: Stored<Front>
-    ) -> StoredVersion {
-        let (revision, lease) = stored.record.stamp
-        return StoredVersion(
-            key: key, position: position, head: stored.record.head, bodyID: stored.record.bodyID,
-            contribution: stored.contribution, revision: revision == 0 ? stored.contribution.legacyRevision : revision,
-            lease: lease, weight: key.count + stored.record.weightWithoutKey)
     }
 
     // MARK: Placing
