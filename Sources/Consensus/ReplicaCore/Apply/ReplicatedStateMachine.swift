@@ -357,7 +357,8 @@ package struct ReplicatedStateMachine {
             decoded = try MetadataOperation(decoding: operation.operation.span)
         } catch { throw .unknownEntry(entry.index, entry.term, reason: error.reason) }
         do throws(MetadataStoreFailure) {
-            if decoded.payload.namesBody, !areBodiesDurable(of: decoded) {
+            let mayConcernFiles = !decoded.payload.onlyPutsWithoutFiles
+            if mayConcernFiles, decoded.payload.namesBody, !areBodiesDurable(of: decoded) {
                 // The body stays where it is: who proposed it may find it on more members now, and name it again.
                 if case .change = decoded.payload, state.version >= .offersAgain {
                     return .change(.failure(.tooFewHolders))
@@ -366,7 +367,7 @@ package struct ReplicatedStateMachine {
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, .tooFewHolders, in: transaction, effects: &report.effects)
             }
-            if let refusal = refusalToAbandon(decoded) ?? refusalToReturn(decoded) {
+            if mayConcernFiles, let refusal = refusalToAbandon(decoded) ?? refusalToReturn(decoded) {
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, refusal, in: transaction, effects: &report.effects)
             }

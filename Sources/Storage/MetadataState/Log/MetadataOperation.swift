@@ -84,6 +84,19 @@ extension MetadataOperation.Payload {
         return first
     }
 
+    /// It only puts objects whose content is in the operation itself.
+    package var onlyPutsWithoutFiles: Bool {
+        func isOne(_ change: MetadataChange) -> Bool {
+            guard case .putObject(let put) = change else { return false }
+            if case .stored = put.body { return false }
+            return true
+        }
+        switch self {
+        case .change(let change): return isOne(change)
+        case .batchOps(let changes), .transaction(let changes): return changes.allSatisfy(isOne)
+        }
+    }
+
     /// A record of one of its changes is to name a stored body.
     package var namesBody: Bool {
         switch self {
