@@ -22,6 +22,8 @@ package enum OutcomeCode {
 
     static let detailByteCountMax = 1 << 16
     static let digestByteCountMax = 64
+    /// The revision, the code, the version, the fixed fields, the tail of a long tag, and a checksum without its digest.
+    static let putByteCountMax: Int = 9 + 1 + 13 + 35 + 17 + 3
 
     /// Each error code with its number; a number is never used for another one.
     package static let errors: [(code: EngineError.Code, number: UInt8)] = [
@@ -58,10 +60,7 @@ extension [UInt8] {
     private mutating func append(_ result: Result<MetadataReply, EngineError>) {
         switch result {
         case .success(.done): append(OutcomeCode.done)
-        case .success(.put(let put)):
-            if put.revision != 0 { append(revision: put.revision) }
-            append(OutcomeCode.put)
-            append(put)
+        case .success(.put(let put)): append(put)
         case .success(.deleted(let deleted)):
             if deleted.revision != 0 { append(revision: deleted.revision) }
             append(OutcomeCode.deleted)
@@ -91,24 +90,37 @@ extension [UInt8] {
     }
 
     private mutating func append(_ result: PutObjectResult) {
-        append(result.versionID)
-        append(addingCapacity: 8 + 8 + 2 + 8 + 8 + 1) { room in
+        append(addingCapacity: OutcomeCode.putByteCountMax + (result.checksum?.digest.count ?? 0)) { room in
+            if result.revision != 0 {
+                room.append(OutcomeCode.revised)
+                room.appendLittleEndian(result.revision)
+            }
+            room.append(OutcomeCode.put)
+            switch result.versionID {
+            case .null: room.append(OutcomeCode.nullVersion)
+            case .version(let position):
+                room.append(OutcomeCode.numberedVersion)
+                room.appendLittleEndian(position.index)
+                room.appendLittleEndian(position.offset)
+            }
             room.appendLittleEndian(result.etag.high)
             room.appendLittleEndian(result.etag.low)
             room.appendLittleEndian(result.etag.partCount)
             room.appendLittleEndian(result.size)
             room.appendLittleEndian(result.lastModifiedMilliseconds)
             room.append(result.bucketVersioning.rawValue)
+            if result.etag.isLong {
+                room.append(EntityTag.tailMark)
+                room.appendLittleEndian(result.etag.tailHigh)
+                room.appendLittleEndian(result.etag.tailLow)
+            }
+            room.append(result.checksum?.algorithm.rawValue ?? 0)
+            if let checksum = result.checksum {
+                room.append(checksum.kind.rawValue)
+                room.append(UInt8(checksum.digest.count))
+                room.append(copying: checksum.digest.span)
+            }
         }
-        if result.etag.isLong {
-            append(EntityTag.tailMark)
-            result.etag.appendTail(to: &self)
-        }
-        guard let checksum = result.checksum else { return append(0) }
-        append(checksum.algorithm.rawValue)
-        append(checksum.kind.rawValue)
-        append(UInt8(checksum.digest.count))
-        append(contentsOf: checksum.digest)
     }
 
     private mutating func append(_ error: EngineError) {

@@ -72,7 +72,7 @@ struct ResultPage {
             Self.number(of: result.sequenceNumber) == number && !has(result.sequenceNumber),
             "a result is duplicated or belongs to another page")
         precondition(isResident, "a result is added to a page that was not loaded")
-        if bytes.count == 1 { bytes.reserveCapacity(Int(Self.sequenceNumberCount) * 80) }
+        if bytes.count == 1 { bytes.reserveCapacity(Int(Self.sequenceNumberCount) * 96) }
         present |= Self.bit(result.sequenceNumber)
         isChanged = true
         bytes.append(UInt8(result.sequenceNumber.rawValue % Self.sequenceNumberCount))

@@ -44,6 +44,18 @@ extension [UInt8] {
     mutating func appendList(_ records: [some FieldRecord]) { appendList(records, count: .bits32) { $1.append(to: &$0) } }
 }
 
+extension OutputSpan<UInt8> {
+    mutating func appendField(_ field: [UInt8]) {
+        appendLittleEndian(UInt32(field.count))
+        if !field.isEmpty { append(copying: field.span) }
+    }
+
+    mutating func appendField(_ text: String) {
+        appendLittleEndian(UInt32(text.utf8.count))
+        if !text.isEmpty { append(copying: text) }
+    }
+}
+
 extension RecordReader {
     mutating func readFlag(_ bytes: RawSpan) throws(RecordDamage) -> Bool {
         let byte = try readUInt8(bytes)
@@ -66,7 +78,8 @@ extension RecordReader {
     }
 
     mutating func readText(_ bytes: RawSpan) throws(RecordDamage) -> String {
-        try readString(Int(try readUInt32(bytes)), bytes)
+        let count = Int(try readUInt32(bytes))
+        return count == 0 ? "" : try readString(count, bytes)
     }
 
     mutating func readOptional<Record: FieldRecord>(_ bytes: RawSpan) throws(RecordDamage) -> Record? {
@@ -93,9 +106,11 @@ extension ResourceTag: FieldRecord {
 
 extension ObjectChecksum: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(algorithm.rawValue)
-        bytes.append(kind.rawValue)
-        bytes.appendField(digest)
+        bytes.append(addingCapacity: 6 + digest.count) { room in
+            room.append(algorithm.rawValue)
+            room.append(kind.rawValue)
+            room.appendField(digest)
+        }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {

@@ -30,9 +30,11 @@ package struct WrappedKey: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.append(provider.rawValue)
-        bytes.appendField(name)
-        bytes.appendField(ciphertext)
+        bytes.append(addingCapacity: 9 + name.utf8.count + ciphertext.count) { room in
+            room.append(provider.rawValue)
+            room.appendField(name)
+            room.appendField(ciphertext)
+        }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -73,9 +75,11 @@ package struct ObjectEncryption: FieldRecord {
     package func append(to bytes: inout [UInt8]) {
         bytes.append(kind.rawValue)
         key.append(to: &bytes)
-        bytes.appendField(keyID)
-        bytes.appendField(context)
-        bytes.appendFlag(usesBucketKey)
+        bytes.append(addingCapacity: 9 + keyID.utf8.count + context.count) { room in
+            room.appendField(keyID)
+            room.appendField(context)
+            room.append(usesBucketKey ? 1 : 0)
+        }
         bytes.appendOptional(maskedChecksum)
     }
 
