@@ -133,10 +133,18 @@ package struct ChangeRecord: Hashable, Sendable {
     private static let fixedByteCountMax = 78 + (1 + KeySchema.positionByteCount) + 3 * 2
 
     package func encode() -> [UInt8] {
+        var record: [UInt8] = []
+        encode(into: &record)
+        return record
+    }
+
+    /// Replaces the array's bytes, and reuses its memory.
+    func encode(into record: inout [UInt8]) {
         let byteCountMax =
             Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
             + (tags.isEmpty ? 0 : tags.encodedByteCount)
-        return [UInt8](byteCountMax: byteCountMax) { bytes in
+        record.removeAll(keepingCapacity: true)
+        record.append(addingCapacity: byteCountMax) { bytes in
             bytes.append(revision == 0 ? Self.layoutVersion : revisedLayout)
             if revision != 0 { bytes.appendLittleEndian(revision) }
             bytes.append(kind.rawValue)

@@ -108,13 +108,21 @@ package struct VersionRecord: Hashable, Sendable {
     }
 
     package func encode() -> [UInt8] {
+        var record: [UInt8] = []
+        encode(into: &record)
+        return record
+    }
+
+    /// Replaces the array's bytes, and reuses its memory.
+    func encode(into record: inout [UInt8]) {
         let storageClass = attributes.storageClass
         let spareByteCount: Int = etag.isLong ? 32 : 16
         let byteCountMax =
             Layout.headByteCount + owner.canonicalID.utf8.count + owner.displayName.utf8.count + (storageClass?.utf8.count ?? 0)
             + (checksum?.digest.count ?? 0) + KeySchema.bodyIDByteCount + IdempotencyToken.byteCount
             + attributes.encodedByteCountMax + spareByteCount
-        var record = [UInt8](byteCountMax: byteCountMax) { bytes in
+        record.removeAll(keepingCapacity: true)
+        record.append(addingCapacity: byteCountMax) { bytes in
             bytes.append(revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion)
             bytes.append(flags.rawValue)
             bytes.append(checksum?.algorithm.rawValue ?? 0)
@@ -148,11 +156,10 @@ package struct VersionRecord: Hashable, Sendable {
         if backdatingMilliseconds != 0 {
             record[Layout.versionOffset] = Layout.backdatedVersion
             for number in [backdatingMilliseconds, lease, revision] { record.appendLittleEndian(number) }
-            return record
+            return
         }
         if lease != 0 { record.appendLittleEndian(lease) }
         if revision != 0 { record.appendLittleEndian(revision) }
-        return record
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecord {

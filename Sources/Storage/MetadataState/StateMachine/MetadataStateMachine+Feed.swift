@@ -67,9 +67,10 @@ extension MetadataStateMachine {
             bucketID: bucket.id, key: key,
             versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision,
             isSequencedByRevision: keepsLastGoodCopy
-        ).encode()
-        feed.byteCount += UInt64(change.count)
-        writer.putUncounted(change, for: KeySchema.change(context.position), in: KeySchema.changes)
+        )
+        change.encode(into: &encoded)
+        feed.byteCount += UInt64(encoded.count)
+        writer.putUncounted(encoded, for: KeySchema.change(context.position), in: KeySchema.changes)
     }
 
     /// Once the bucket is deleted, only this record tells a lagging watcher whether its right may have changed.

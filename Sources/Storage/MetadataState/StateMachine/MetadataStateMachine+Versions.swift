@@ -4,7 +4,7 @@ import NIOCore
 
 /// A version as it stands in the store: what is needed to judge, replace or remove it. A class, because it is large and
 /// passed around a lot.
-final class StoredVersion {
+final class StoredVersion: Sendable {
     fileprivate typealias Front = (
         head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int
     )
@@ -191,12 +191,13 @@ extension MetadataStateMachine {
             try dropContent(of: replaced, state, keepsInline: keepsInline, context, &writer, &effects)
             if !isSameKey { writer.delete(replaced.key, in: KeySchema.objects, removing: replaced.contribution) }
         }
-        let value = record.encode()
+        record.encode(into: &encoded)
         if weighs {
+            let value = encoded
             let weight = unsafe RecordWeight.ofVersion(keyByteCount: key.count, value.span.bytes)
             change.weight = weight - (replaced?.weight ?? 0)
         }
-        writer.put(value, for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
+        writer.put(encoded, for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
         try putContent(content, record, key, &writer, &effects)
         if record.flags.contains(.isExternal) { try referToBodies(of: key, record.flags, account: state.bucket.owner, &writer) }
         try count(change, in: state.bucket, &writer)

@@ -62,6 +62,8 @@ package struct MetadataStateMachine {
     var versionStarts: [HashedKey: [UInt8]]?
     /// No body is marked as lost before this key, or at all if it is nil. No operation adds a mark, and no result depends on this.
     var lostMarksStart: [UInt8]? = KeySchema.lostPrefix
+    /// The record that is being written. Only its memory is of use afterwards.
+    var encoded: [UInt8] = []
     /// Lets a driver time each operation but a single put.
     package var stopwatch: Stopwatch?
     private var hasFormat: Bool
