@@ -34,9 +34,9 @@ class OursForPrograms(Ours):
 
     put = Theirs.put
 
-    def put_with_ids(self, clients, seconds):
+    def put_without_ids(self, clients, seconds):
         program, *arguments = self.put(clients, seconds)
-        return [program, "-request-ids", *arguments]
+        return [program, "-request-ids=false", *arguments]
 
     def put_from_rust(self, clients, seconds):
         """The same load as `put`, over as many connections."""
@@ -71,8 +71,8 @@ class Programs(Rates):
     def rust(self):
         say("== Puts by 64 clients: the Rust client against the Go load generator")
         add, rate, rounds = self.bench.figures.add, "requests_per_second", []
-        # The Rust client always sends request ids. The third load shows how much of a difference is their cost in the server.
-        loads = {"Rust": OursForPrograms.put_from_rust, "Go": OursForPrograms.put, "Go with request ids": OursForPrograms.put_with_ids}
+        # The third load shows what request ids cost the server.
+        loads = {"Rust": OursForPrograms.put_from_rust, "Go": OursForPrograms.put, "Go without ids": OursForPrograms.put_without_ids}
         order = list(loads)
         for _ in range(self.bench.rounds):
             order = order[1:] + order[:1]
@@ -84,7 +84,7 @@ class Programs(Rates):
                     self.found.setdefault((name, "put"), []).append(figures)
                     rounds[-1][name] += figures[rate]
                     say(f"   {name}: {figures[rate]:.0f}/s")
-        for name, target in (("Go", 0.9), ("Go with request ids", None)):
+        for name, target in (("Go", 0.9), ("Go without ids", None)):
             ratio = statistics.median(sums["Rust"] / sums[name] for sums in rounds)
             add(f"Puts/s from Rust, relative to {name}", ratio, "ratio", target, at_least=True)
         for name in loads:

@@ -65,7 +65,7 @@ def grpc_command(server, ports, kind, clients, **options):
     endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
     command = [str(GRPC_LOAD), "-server", server, "-endpoints", endpoints, "-clients", str(clients)]
     for name, value in {"connections": connections, "size": SIZE, **options}.items():
-        command += [f"-{name}", str(value)]
+        command += [f"-{name.replace('_', '-')}", str(value)]
     return [*command, kind]
 
 

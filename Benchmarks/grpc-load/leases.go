@@ -65,7 +65,7 @@ func (b bucket) revoke(lease int64) {
 func (b bucket) attach(key string, lease int64) {
 	request := b.request(key)
 	request.Object.Lease = uint64(lease)
-	_, err := b.client.PutObject(context.Background(), request)
+	_, err := b.client.PutObject(identified(), request)
 	must(err)
 }
 

@@ -2,15 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
-	"fmt"
 	"log"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3/concurrency"
-	"google.golang.org/grpc/metadata"
 
 	rustfs "rustfs/metadata/v1"
 )
@@ -59,18 +56,6 @@ func (b bucket) contend(prefix string) contender {
 	_, err = changes.Recv()
 	must(err)
 	return &queueContender{bucket: b, prefix: own, lease: b.grant(lockTimeToLive), changes: changes, queue: map[string]uint64{}}
-}
-
-func randomText() string {
-	var bytes [16]byte
-	_, err := rand.Read(bytes[:])
-	must(err)
-	return fmt.Sprintf("%x", bytes)
-}
-
-// identified gives a write a request id, as the Python client does.
-func identified() context.Context {
-	return metadata.AppendToOutgoingContext(context.Background(), "x-rustfs-request-id", randomText())
 }
 
 func (c *queueContender) lock() int64 {

@@ -134,7 +134,6 @@ func main() {
 	batch := flag.Int("batch", 1, "leases that are renewed together")
 	first := flag.Uint64("first", 0, "fill: the number of the first object")
 	isOrdered := flag.Bool("ordered", false, "fill: keys sort by their numbers, instead of being scattered")
-	flag.BoolVar(&sendsRequestIDs, "request-ids", false, "put: send a request id to rustfs-metadata, as its clients do")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire|fill")
 		fmt.Fprintf(os.Stderr, "commit puts %d keys at once. changes reads what the change feed of the bucket has of KEYS puts.\n", commitCount)

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"log"
 	"time"
@@ -41,7 +39,9 @@ type etcd struct {
 
 func openEtcd(address, value string) store {
 	// A client of one endpoint holds one connection.
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{address}, DialTimeout: 5 * time.Second})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{address}, DialTimeout: 5 * time.Second, TLS: clientTLS(), Username: *accessKey, Password: *secretKey,
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -103,19 +103,10 @@ type bucket struct {
 	value  []byte
 }
 
-type basicCredentials string
-
-func (b basicCredentials) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
-	return map[string]string{"authorization": string(b)}, nil
-}
-
-func (basicCredentials) RequireTransportSecurity() bool { return false }
-
 func openBucket(address, name, value string) bucket {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	credentials := basicCredentials("Basic " + base64.StdEncoding.EncodeToString([]byte("rustfsadmin:rustfsadmin")))
-	connection, err := grpc.DialContext(ctx, address, grpc.WithInsecure(), grpc.WithBlock(), grpc.WithPerRPCCredentials(credentials))
+	connection, err := grpc.DialContext(ctx, address, dialOptions()...)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -128,15 +119,8 @@ func (b bucket) request(key string) *rustfs.PutObjectRequest {
 	}
 }
 
-var sendsRequestIDs bool
-
 func (b bucket) put(key string) error {
-	ctx := context.Background()
-	if sendsRequestIDs {
-		// No key is put twice.
-		ctx = metadata.AppendToOutgoingContext(ctx, "x-rustfs-request-id", fmt.Sprintf("%x", md5.Sum([]byte(key))))
-	}
-	_, err := b.client.PutObject(ctx, b.request(key))
+	_, err := b.client.PutObject(identified(), b.request(key))
 	return err
 }
 
@@ -150,7 +134,7 @@ func (b bucket) putAll(keys []string) error {
 	for number, key := range keys {
 		operations[number] = &rustfs.Operation{Operation: &rustfs.Operation_Put{Put: b.request(key)}}
 	}
-	_, err := b.client.Commit(context.Background(), &rustfs.CommitRequest{Operations: operations})
+	_, err := b.client.Commit(identified(), &rustfs.CommitRequest{Operations: operations})
 	return err
 }
 
