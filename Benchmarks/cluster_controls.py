@@ -13,15 +13,12 @@ from cluster_faults import SHARE, Faults, OpenLoad, address, saturation
 from cluster_rates import SIZE, create_bucket
 from clusters import Cluster, wait_until
 from figures import MIB, load, say
+from full_settings import BUCKET_SETTINGS
 from s3_client import S3Client
 
 EXPIRE_ALL = (
     b"<LifecycleConfiguration><Rule><Filter/><Status>Enabled</Status>"
     b"<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>"
-)
-ENCRYPT_ALL = (
-    b"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm>"
-    b"</ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>"
 )
 
 
@@ -91,7 +88,7 @@ class Controls(Faults):
             client = S3Client(address(cluster, 0))
             for bucket in ("plain", "encrypted"):
                 client.create_bucket(bucket)
-            client.request_as_sdk("PUT", "/encrypted", "encryption=", ENCRYPT_ALL)
+            client.request_as_sdk("PUT", "/encrypted", "encryption=", BUCKET_SETTINGS["encryption"])
 
             def small(kind: str, bucket: str) -> float:
                 passes = 3 if kind == "get" else 1

@@ -21,7 +21,8 @@ def _hmac(key, text):
 
 
 class S3Client:
-    def __init__(self, address):
+    def __init__(self, address, tls=None, access_key=ACCESS_KEY, secret_key=SECRET_KEY):
+        self.tls, self.access_key, self.secret_key = tls, access_key, secret_key
         self.host = f"{address[0]}:{address[1]}"
         self.address = address
         self.socket = None
@@ -34,6 +35,8 @@ class S3Client:
             self.socket.close()
         self.socket = socket.create_connection(self.address, timeout=120)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self.tls:
+            self.socket = self.tls.wrap_socket(self.socket, server_hostname=self.address[0])
 
     def _send_head(self, head):
         if self.used and time.monotonic() - self.used > IDLE_SECONDS:
@@ -52,13 +55,13 @@ class S3Client:
         names = ";".join(name for name, _ in ordered)
         lines = "".join(f"{name}:{value}\n" for name, value in ordered)
         canonical = f"{method}\n{path}\n{query}\n{lines}\n{names}\n{signed['x-amz-content-sha256']}"
-        key = ("AWS4" + SECRET_KEY).encode()
+        key = ("AWS4" + self.secret_key).encode()
         for part in scope.split("/"):
             key = _hmac(key, part)
         digest = hashlib.sha256(canonical.encode()).hexdigest()
         signature = _hmac(key, f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{digest}").hex()
         fields = {**signed, **(unsigned or {}), **({} if length is None else {"Content-Length": length})}
-        fields["Authorization"] = f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope}, SignedHeaders={names}, Signature={signature}"
+        fields["Authorization"] = f"AWS4-HMAC-SHA256 Credential={self.access_key}/{scope}, SignedHeaders={names}, Signature={signature}"
         target = f"{path}?{query}" if query else path
         return (f"{method} {target} HTTP/1.1\r\n" + "".join(f"{name}: {value}\r\n" for name, value in fields.items()) + "\r\n").encode()
 
