@@ -24,6 +24,9 @@ struct rocksdb_t {
 struct rocksdb_column_family_handle_t {
     rocksdb::ColumnFamilyHandle *rep;
 };
+struct rocksdb_iterator_t {
+    rocksdb::Iterator *rep;
+};
 struct rocksdb_options_t {
     rocksdb::Options rep;
 };
@@ -180,6 +183,13 @@ size_t crocksdb_end_counting_skips() {
     rocksdb::SetPerfLevel(rocksdb::kDisable);
     const auto counters = rocksdb::get_perf_context();
     return counters->internal_delete_skipped_count + counters->internal_key_skipped_count;
+}
+
+const char *crocksdb_iter_gave_up_at(rocksdb_iterator_t *iterator, size_t *count) {
+    const char *key = nullptr;
+    if (!iterator->rep->status().IsIncomplete() || copyPosition(*iterator->rep, &key, count).ok()) return key;
+    std::free(const_cast<char *>(key));
+    return nullptr;
 }
 
 size_t crocksdb_measure_gap(

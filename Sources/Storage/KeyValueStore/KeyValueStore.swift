@@ -157,6 +157,8 @@ package protocol KeyValueTransaction: AnyObject, KeyValueReader {
 /// It depends on what its user has cached, so it may decide where a batch ends, but never what is written.
 package enum TransactionWork {
     package static var accessByteCount: Int { 1 << 10 }
+    /// For one of the transaction's own deletions that a cursor skips.
+    static var skipByteCount: Int { accessByteCount / 4 }
     /// A batch ends with the operation that reaches this. Committing it takes a few times as much memory.
     package static var batchByteCountMax: Int { 16 << 20 }
 }

@@ -16,8 +16,11 @@ package struct OverlayCursor<Base: KeyValueCursor>: KeyValueCursor {
     private var position = CursorPosition.unpositioned
     private var source = Source.base
     private var direction = Direction.forward
+    /// Is charged for its deletions that the cursor skips, so that a batch cannot skip them again and again.
+    private let transaction: any KeyValueTransaction
 
-    init(base: Base, overlay: SortedBytesMap.Cursor) {
+    init(base: Base, overlay: SortedBytesMap.Cursor, transaction: any KeyValueTransaction) {
+        self.transaction = transaction
         self.base = base
         self.overlay = overlay
     }
@@ -118,6 +121,7 @@ package struct OverlayCursor<Base: KeyValueCursor>: KeyValueCursor {
             if order < 0 { return settle(on: .base) }
             if order == 0 { try base.next() }
             if overlay.value != nil { return settle(on: .overlay) }
+            transaction.workByteCount &+= TransactionWork.skipByteCount
             overlay.next()
         }
         if base.isValid { settle(on: .base) } else { position = .afterLast }
@@ -131,6 +135,7 @@ package struct OverlayCursor<Base: KeyValueCursor>: KeyValueCursor {
             if order > 0 { return settle(on: .base) }
             if order == 0 { try base.previous() }
             if overlay.value != nil { return settle(on: .overlay) }
+            transaction.workByteCount &+= TransactionWork.skipByteCount
             overlay.previous()
         }
         if base.isValid { settle(on: .base) } else { position = .beforeFirst }

@@ -88,7 +88,8 @@ package final class OverlayTransaction<Base: KeyValueSnapshot>: KeyValueTransact
         guard mayWait else { throw .wouldBlock }
         overlay.workByteCount &+= TransactionWork.accessByteCount
         let cursor = try base.makeCursor(in: family, from: lowerBound, to: upperBound, tier: tier)
-        return OverlayCursor(base: cursor, overlay: overlay.cursor(in: family, from: lowerBound, to: upperBound))
+        return OverlayCursor(
+            base: cursor, overlay: overlay.cursor(in: family, from: lowerBound, to: upperBound), transaction: self)
     }
 }
 

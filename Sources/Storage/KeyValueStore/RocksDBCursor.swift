@@ -1,5 +1,7 @@
 import CRocksDB
 import CRocksDBLogger
+import Glibc
+import Synchronization
 
 /// A position in one column family, over the state that its snapshot (or, for a transaction, its making) fixed.
 /// One thread at a time. It is a class because RocksDB's iterator must be released once.
@@ -7,12 +9,22 @@ import CRocksDBLogger
 /// `@safe`: the pointers never leave it, and what they point to lives from `init` to `deinit`. Keys and values are lent to a closure as spans.
 @usableFromInline
 @safe package final class RocksDBCursor: KeyValueCursor {
+    /// What a cursor of a transaction needs to use `EmptyRanges`.
+    struct Jumping {
+        let familyIndex: Int
+        /// Read before the iterator was made. While it is the newest, the cursor shows the state that the ranges describe.
+        let sequence: UInt64
+    }
+
+    let jumping: Jumping?
     private let database: RocksDBDatabase
-    private let iterator: OpaquePointer
+    /// Nil only during `init`.
+    @exclusivity(unchecked) private var iterator: OpaquePointer?
     /// RocksDB points into these two as long as the iterator lives.
     private let readOptions: OpaquePointer
-    private let bounds: UnsafeMutableBufferPointer<CChar>
-    private var position = CursorPosition.unpositioned
+    private var bounds = unsafe UnsafeMutableRawBufferPointer(start: nil, count: 0)
+    private var upperBound: [UInt8]?
+    @safe @exclusivity(unchecked) private var position = CursorPosition.unpositioned
     /// Set if this cursor reports the long runs that it skips. `end` is the key to report if no record follows a run.
     private let sampling: (hints: DeletedRunHints, end: [UInt8])?
     private let isSampled: Bool
@@ -20,23 +32,41 @@ import CRocksDBLogger
     /// Takes over `readOptions`.
     init(
         _ database: RocksDBDatabase, family: OpaquePointer, readOptions: OpaquePointer, from lowerBound: [UInt8]?,
-        to upperBound: [UInt8]?, hints: DeletedRunHints?
+        to upperBound: [UInt8]?, hints: DeletedRunHints?, jumping: Jumping?
     ) {
         self.database = database
         unsafe self.readOptions = readOptions
+        self.jumping = jumping
+        sampling = hints.flatMap { jumping == nil && $0.samplesCursor() ? ($0, upperBound ?? [0xFF, 0xFF]) : nil }
+        isSampled = sampling != nil
+        if jumping != nil {
+            unsafe rocksdb_readoptions_set_max_skippable_internal_keys(readOptions, UInt64(EmptyRanges.entryCount))
+        }
+        setBounds(from: lowerBound, to: upperBound)
+        unsafe iterator = unsafe rocksdb_create_iterator_cf(database.handle, readOptions, family)
+    }
+
+    /// RocksDB reads the bounds again at each seek.
+    /// - Precondition: `upperBound` is nil if and only if it was when the cursor was made.
+    func setBounds(from lowerBound: [UInt8]?, to upperBound: [UInt8]?) {
+        position = .unpositioned
         let lower = lowerBound ?? []
         // Bounds that cross name no key; RocksDB is given the empty range at the lower one.
         let upper = upperBound.map { compareBytes($0, lower) < 0 ? lower : $0 }
-        sampling = hints.flatMap { $0.samplesCursor() ? ($0, upper ?? [0xFF, 0xFF]) : nil }
-        isSampled = sampling != nil
-        let bytes = lower + (upper ?? [])
-        unsafe bounds = .allocate(capacity: bytes.count + 1)
-        unsafe bounds.initialize(repeating: 0)
-        for (index, byte) in bytes.enumerated() { unsafe bounds[index] = CChar(bitPattern: byte) }
-        let start = unsafe UnsafePointer(bounds.baseAddress.unsafelyUnwrapped)
-        if !lower.isEmpty { unsafe rocksdb_readoptions_set_iterate_lower_bound(readOptions, start, lower.count) }
-        if let upper { unsafe rocksdb_readoptions_set_iterate_upper_bound(readOptions, start + lower.count, upper.count) }
-        unsafe iterator = unsafe rocksdb_create_iterator_cf(database.handle, readOptions, family).unsafelyUnwrapped
+        self.upperBound = upper
+        let byteCount = lower.count + (upper?.count ?? 0)
+        if unsafe bounds.count <= byteCount {
+            unsafe bounds.deallocate()
+            unsafe bounds = .allocate(byteCount: byteCount + 64, alignment: 1)
+        }
+        let start = unsafe bounds.baseAddress.unsafelyUnwrapped.assumingMemoryBound(to: CChar.self)
+        unsafe lower.withUnsafeBytes { unsafe bounds.copyMemory(from: $0) }
+        unsafe rocksdb_readoptions_set_iterate_lower_bound(readOptions, start, lower.count)
+        guard let upper else { return }
+        unsafe upper.withUnsafeBytes {
+            unsafe UnsafeMutableRawBufferPointer(rebasing: bounds[lower.count...]).copyMemory(from: $0)
+        }
+        unsafe rocksdb_readoptions_set_iterate_upper_bound(readOptions, start + lower.count, upper.count)
     }
 
     deinit {
@@ -147,10 +177,45 @@ import CRocksDBLogger
         throw .storeIsClosed
     }
 
+    /// Continues a move that RocksDB gave up after `EmptyRanges.entryCount` entries. - Returns: whether it found a record.
+    ///
+    /// Each seek gets further, because RocksDB skips only about eight entries of one key before it seeks past the rest.
+    @inline(never)
+    private func finishMove(isForward: Bool) -> Bool {
+        guard let jumping else { return false }
+        var start: [UInt8]?
+        var skippedCount = 0
+        while let reached = keyGivenUpAt() {
+            guard isForward else {
+                unsafe reached.withCBytes { unsafe rocksdb_iter_seek_for_prev(iterator, $0, $1) }
+                continue
+            }
+            let next = database.writer.withLock { writer in
+                guard database.newestSequence == jumping.sequence else { return reached }
+                if let start { writer.emptyRanges[jumping.familyIndex].insert(from: start, to: reached) }
+                return writer.emptyRanges[jumping.familyIndex].skip(from: reached, limit: upperBound)
+            }
+            unsafe next.withCBytes { unsafe rocksdb_iter_seek(iterator, $0, $1) }
+            start = next
+            skippedCount += EmptyRanges.entryCount
+        }
+        if let start, skippedCount >= DeletedRun.entryCountMin {
+            database.runHints[jumping.familyIndex]?.add(start, from: .cursor)
+        }
+        return unsafe rocksdb_iter_valid(iterator) != 0
+    }
+
+    private func keyGivenUpAt() -> [UInt8]? {
+        var count = 0
+        guard let key = unsafe crocksdb_iter_gave_up_at(iterator, &count) else { return nil }
+        defer { unsafe free(UnsafeMutableRawPointer(mutating: key)) }
+        return unsafe Array(UnsafeRawBufferPointer(start: key, count: count))
+    }
+
     /// An iterator that is not valid has reached the end *or* failed: only its status tells them apart.
     private func land(otherwise end: CursorPosition) throws(KeyValueStoreError) {
         defer { if isSampled { reportSkips() } }
-        if unsafe rocksdb_iter_valid(iterator) != 0 {
+        if unsafe rocksdb_iter_valid(iterator) != 0 || finishMove(isForward: end == .afterLast) {
             position = .onRecord
             return
         }

@@ -5,7 +5,9 @@ import Glibc
 extension RocksDBDatabase {
     /// Commits the writes atomically. The caller excludes other writers.
     /// - Throws: `.incomplete` if writes are stalled and `mayWait` is false. Nothing is written then.
-    func write(_ overlay: TransactionOverlay, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
+    func write(
+        _ overlay: TransactionOverlay, synced: Bool, mayWait: Bool, emptyRanges: inout [EmptyRanges]
+    ) throws(KeyValueStoreError) {
         let batch = unsafe crocksdb_writebatch_create(overlay.batchByteCount)
         defer { unsafe rocksdb_writebatch_destroy(batch) }
         for range in overlay.deletedRanges {
@@ -21,6 +23,7 @@ extension RocksDBDatabase {
             let family = unsafe families[index]
             unsafe key.withCBytes { keyStart, keyCount in
                 if let value = unsafe value {
+                    if !emptyRanges[index].isEmpty { unsafe emptyRanges[index].removeRange(containing: key) }
                     unsafe value.withCBytes { unsafe rocksdb_writebatch_put_cf(batch, family, keyStart, keyCount, $0, $1) }
                 } else {
                     unsafe rocksdb_writebatch_delete_cf(batch, family, keyStart, keyCount)

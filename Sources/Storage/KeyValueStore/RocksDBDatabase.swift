@@ -14,6 +14,8 @@ import Synchronization
     struct Writer: ~Copyable {
         /// Why the store is read-only.
         var failure: KeyValueStoreError?
+        /// By `ColumnFamily.index`. They describe the newest state.
+        var emptyRanges: [EmptyRanges]
     }
 
     let path: String
@@ -27,7 +29,7 @@ import Synchronization
     let usesWriteAheadLog: Bool
     let access: RocksDBAccess
     /// Held during a write.
-    let writer = Mutex(Writer())
+    let writer: Mutex<Writer>
     /// Called when the files are no longer in use.
     private let onClosed: (@Sendable () -> Void)?
     private let onCorruption: (@Sendable (KeyValueStoreError) -> Void)?
@@ -58,6 +60,7 @@ import Synchronization
         unsafe self.defaultFamily = opened[0]
         unsafe self.families = Array(opened.dropFirst())
         runHints = families.map { $0.holdsLargeValues || $0.deletesRanges ? nil : DeletedRunHints() }
+        writer = Mutex(Writer(emptyRanges: families.map { _ in EmptyRanges() }))
         self.usesWriteAheadLog = options.usesWriteAheadLog
         self.access = access
         self.onClosed = onClosed

@@ -69,11 +69,13 @@ import CRocksDB
         if family.deletesRanges, tier == .memory {
             throw KeyValueStoreError(.incomplete, "the family \(family.name) is not scanned from memory")
         }
+        let jumps = unsafe snapshot == nil && tier == .all && !family.deletesRanges
+        let jumping = jumps ? RocksDBCursor.Jumping(familyIndex: family.index, sequence: database.newestSequence) : nil
         let options = unsafe Self.makeReadOptions(tier, snapshot: snapshot)
         unsafe rocksdb_readoptions_set_ignore_range_deletions(options, family.deletesRanges ? 0 : 1)
         return unsafe RocksDBCursor(
             database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound,
-            hints: database.runHints[family.index])
+            hints: database.runHints[family.index], jumping: jumping)
     }
 
     private static func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer?) -> OpaquePointer {

@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBLogger
 import Synchronization
 
 /// The key-value store on disk: RocksDB by its C interface.
@@ -76,14 +77,14 @@ package final class RocksDBStore: KeyValueStore {
         _ transaction: RocksDBTransaction, durability: WriteDurability
     ) throws(KeyValueStoreError) {
         let mayWait = transaction.mayWait
-        try write(mayWait: mayWait) { database throws(KeyValueStoreError) in
+        try write(mayWait: mayWait) { database, emptyRanges throws(KeyValueStoreError) in
             guard mayWait || durability == .buffered && !database.usesWriteAheadLog else { throw .wouldBlock }
-            try database.write(transaction.overlay, synced: durability == .synced, mayWait: mayWait)
+            try database.write(transaction.overlay, synced: durability == .synced, mayWait: mayWait, emptyRanges: &emptyRanges)
         }
     }
 
     package func flush() throws(KeyValueStoreError) {
-        try write { database throws(KeyValueStoreError) in try database.flush() }
+        try write { database, _ throws(KeyValueStoreError) in try database.flush() }
     }
 
     package func createCheckpoint(at path: String) throws(KeyValueStoreError) {
@@ -108,6 +109,13 @@ package final class RocksDBStore: KeyValueStore {
         return try database.deletedRun(at: key, inFamily: family.index).entryCount
     }
 
+    /// How many entries RocksDB skips while `body` moves a transaction's cursor, which must have been made before.
+    package static func skippedEntryCount(during body: () throws -> Void) rethrows -> Int {
+        crocksdb_begin_counting_skips()
+        try body()
+        return crocksdb_end_counting_skips()
+    }
+
     /// Waits for a write that is under way and for background work. The files stay locked until the snapshots, cursors and
     /// transactions that others still hold are released; their reads throw `.closed` from now on.
     package func close() {
@@ -124,7 +132,7 @@ package final class RocksDBStore: KeyValueStore {
 
     /// Runs `body` as the only writer, and remembers its failure.
     private func write(
-        mayWait: Bool = true, _ body: (RocksDBDatabase) throws(KeyValueStoreError) -> Void
+        mayWait: Bool = true, _ body: (RocksDBDatabase, inout [EmptyRanges]) throws(KeyValueStoreError) -> Void
     ) throws(KeyValueStoreError) {
         guard let database = currentDatabase else { throw .storeIsClosed }
         func run(_ writer: inout RocksDBDatabase.Writer) throws(KeyValueStoreError) {
@@ -136,7 +144,7 @@ package final class RocksDBStore: KeyValueStore {
                 throw KeyValueStoreError(failure.code, "the store is read-only after a failed write: \(failure.detail)")
             }
             do throws(KeyValueStoreError) {
-                try body(database)
+                try body(database, &writer.emptyRanges)
             } catch {
                 if mayWait || error.code != .incomplete { writer.failure = error }
                 throw error

@@ -12,6 +12,7 @@ extern "C" {
 
 // As in rocksdb/c.h. So are errors: `*error` gets a message, which the caller frees.
 typedef struct rocksdb_t rocksdb_t;
+typedef struct rocksdb_iterator_t rocksdb_iterator_t;
 typedef struct rocksdb_options_t rocksdb_options_t;
 typedef struct rocksdb_column_family_handle_t rocksdb_column_family_handle_t;
 typedef struct rocksdb_writebatch_t rocksdb_writebatch_t;
@@ -53,6 +54,9 @@ bool crocksdb_table_fails_with(const char *path, const char *text);
 // Counts the deletions and the hidden records that iterators skip on this thread between the two calls.
 void crocksdb_begin_counting_skips(void);
 size_t crocksdb_end_counting_skips(void);
+
+// The key at which an iterator exceeded `max_skippable_internal_keys`, or null if it did not. The caller frees it.
+const char *crocksdb_iter_gave_up_at(rocksdb_iterator_t *iterator, size_t *count);
 
 // The keys strictly between two others. A null key means that there is no bound on that side.
 typedef struct {
