@@ -6,7 +6,7 @@ import CRocksDB
 /// when the last snapshot, cursor and transaction do. Reads of one key copy nothing.
 ///
 /// `@unchecked Sendable`: RocksDB's snapshots and read options may be used by any number of threads as long as no thread
-/// changes them, and nothing here does after `init`.
+/// changes them, and nothing here does after `init`. Only the view of a transaction, which has one thread, changes `lastCursors`.
 /// `@safe`: the pointers never leave it but to cursors, which hold the database, and are released in `deinit`.
 @safe package final class RocksDBSnapshot: KeyValueSnapshot, @unchecked Sendable {
     /// `nil` when the store was closed before the snapshot was made.
@@ -15,6 +15,8 @@ import CRocksDB
     private let snapshot: OpaquePointer?
     private let optionsForAll: OpaquePointer?
     private let optionsForMemory: OpaquePointer?
+    /// A transaction's last cursor in each family. Making an iterator costs more than a short search with it.
+    private var lastCursors: [RocksDBCursor?] = []
 
     init(_ database: RocksDBDatabase?, pinned: Bool) {
         self.database = database
@@ -71,11 +73,23 @@ import CRocksDB
         }
         let jumps = unsafe snapshot == nil && tier == .all && !family.deletesRanges
         let jumping = jumps ? RocksDBCursor.Jumping(familyIndex: family.index, sequence: database.newestSequence) : nil
+        let isReusable = jumps && upperBound != nil
+        if isReusable {
+            if lastCursors.isEmpty { lastCursors = Array(repeating: nil, count: database.runHints.count) }
+            if isKnownUniquelyReferenced(&lastCursors[family.index]), let cursor = lastCursors[family.index],
+                cursor.jumping?.sequence == jumping?.sequence
+            {
+                cursor.setBounds(from: lowerBound, to: upperBound)
+                return cursor
+            }
+        }
         let options = unsafe Self.makeReadOptions(tier, snapshot: snapshot)
         unsafe rocksdb_readoptions_set_ignore_range_deletions(options, family.deletesRanges ? 0 : 1)
-        return unsafe RocksDBCursor(
+        let cursor = unsafe RocksDBCursor(
             database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound,
             hints: database.runHints[family.index], jumping: jumping)
+        if isReusable { lastCursors[family.index] = cursor }
+        return cursor
     }
 
     private static func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer?) -> OpaquePointer {
