@@ -43,6 +43,8 @@ struct TransactionOverlay {
 
     /// Writes whose fingerprints a read compares one by one. It bounds the work of a read, too, if a client makes them all equal.
     private static let searchedCountMax = 512
+    /// Writes that a new cursor compares with its bounds one by one. For more, sorting is cheaper.
+    private static let comparedCountMax = 40
     /// What a batch of a busy node has.
     private static let initialWriteCount = 32
     private static let initialByteCount = 28 << 10
@@ -196,7 +198,20 @@ struct TransactionOverlay {
     mutating func cursor(
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?
     ) -> SortedBytesMap.Cursor {
-        families[family.index].sort(bytes)
+        if needsSorting(family, from: lowerBound, to: upperBound) { families[family.index].sort(bytes) }
         return SortedBytesMap.Cursor(families[family.index].sorted, from: lowerBound, to: upperBound)
+    }
+
+    /// Most cursors look for the versions of one key, which the batch has not written.
+    private func needsSorting(_ family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?) -> Bool {
+        let (writes, unsorted) = (families[family.index].writes, families[family.index].unsorted)
+        guard writes.count <= Self.comparedCountMax, let lowerBound, let upperBound else { return true }
+        return unsafe bytes.withUnsafeBytes { bytes in
+            unsorted.contains { place in
+                let key = unsafe UnsafeRawBufferPointer(rebasing: bytes[writes[place].key])
+                return unsafe lowerBound.withUnsafeBytes { unsafe compareBytes($0, key) <= 0 }
+                    && upperBound.withUnsafeBytes { unsafe compareBytes(key, $0) < 0 }
+            }
+        }
     }
 }
