@@ -69,6 +69,7 @@ import Glibc
         unsafe rocksdb_options_set_atomic_flush(native, options.usesWriteAheadLog ? 0 : 1)
         unsafe rocksdb_options_set_write_buffer_size(native, options.writeBufferBytes)
         unsafe rocksdb_options_set_db_write_buffer_size(native, options.writeBuffersBytesMax)
+        unsafe crocksdb_use_bytewise_memtables(native)
         // Most keys that a write looks up are new: the filter spares the search of the memtable.
         unsafe rocksdb_options_set_memtable_prefix_bloom_size_ratio(native, options.memtableBloomRatio)
         unsafe rocksdb_options_set_memtable_whole_key_filtering(native, 1)

@@ -24,6 +24,9 @@ rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count);
 // compaction that fails for lack of space or of descriptors has changed nothing, and is tried again instead.
 void crocksdb_make_write_errors_final(rocksdb_options_t *options);
 
+// Makes memtables compare keys faster. The options must keep the default comparator.
+void crocksdb_use_bytewise_memtables(rocksdb_options_t *options);
+
 // Lets `crocksdb_partition_new_tables` control a database that is opened with these options, or with copies of them for its families.
 // The options must already have their block-based table factory.
 void crocksdb_allow_partitions(rocksdb_options_t *options);
