@@ -162,6 +162,31 @@ struct ObjectCipherTests {
         }
     }
 
+    @Test("swift-crypto opens what is sealed here", arguments: [0, 1, 256, block])
+    func sealsLikeSwiftCrypto(size: Int) throws {
+        let sealed = Array(buffer: cipher(context: "").seal(ByteBuffer(bytes: pattern[..<size])))
+        let header: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]
+        let opened = try AES.GCM.open(AES.GCM.SealedBox(combined: sealed), using: dataKey, authenticating: header)
+        #expect(same(ArraySlice(opened), pattern[..<size]))
+    }
+
+    @Test("A key is wrapped as swift-crypto wraps it, and unwraps only if it is unchanged")
+    func keyWrap() throws {
+        let key = ObjectCipher.newDataKey()
+        let wrapped = Array(try AES.KeyWrap.wrap(dataKey, using: key))
+        let labelled = key.wrapping(dataKey, after: [7])
+        #expect(labelled == [7] + wrapped)
+        #expect(key.unwrapping(labelled.dropFirst()) == dataKey)
+        #expect(ObjectCipher.newDataKey().unwrapping(wrapped[...]) == nil)
+        #expect(SymmetricKey(size: .bits128).unwrapping(wrapped[...]) == nil)
+        for index in wrapped.indices {
+            var changed = wrapped
+            changed[index] ^= 1
+            #expect(key.unwrapping(changed[...]) == nil)
+            #expect(key.unwrapping(wrapped[..<index]) == nil)
+        }
+    }
+
     // The expected values were computed with Python's `cryptography` and `hmac`.
     @Test("Blocks, ETags and checksums are as docs/formats/encryption.md says")
     func pinned() async throws {

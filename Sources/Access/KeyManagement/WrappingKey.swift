@@ -47,7 +47,7 @@ struct WrappingKey: Sendable {
     }
 
     func wrap(_ dataKey: SymmetricKey) -> WrappedKey {
-        WrappedKey(provider: label.provider, name: label.name, ciphertext: label.ciphertext + key.wrapping(dataKey))
+        WrappedKey(provider: label.provider, name: label.name, ciphertext: key.wrapping(dataKey, after: label.ciphertext))
     }
 }
 

@@ -42,17 +42,3 @@ package enum KeyError: Error, Sendable, Equatable {
     /// This node lacks the key that an object needs, or cannot reach the service that has it.
     case unavailable(String)
 }
-
-extension SymmetricKey {
-    /// AES key wrap (RFC 3394). It needs no nonce, so one key can wrap any number of others.
-    /// - Precondition: both keys have 256 bits.
-    package func wrapping(_ dataKey: SymmetricKey) -> [UInt8] {
-        guard let wrapped = try? AES.KeyWrap.wrap(dataKey, using: self) else { preconditionFailure("a key has a wrong size") }
-        return Array(wrapped)
-    }
-
-    /// Nil: it was wrapped with another key, or is damaged.
-    package func unwrapping(_ wrapped: ArraySlice<UInt8>) -> SymmetricKey? {
-        wrapped.count == 40 ? try? AES.KeyWrap.unwrap(wrapped, using: self) : nil
-    }
-}

@@ -5,18 +5,21 @@ package import MetadataState
 package import NIOCore
 
 /// Encrypts and decrypts the bytes of one object with its data key (docs/formats/encryption.md).
-package struct ObjectCipher: Sendable {
+package final class ObjectCipher: Sendable {
     /// What is stored with the object.
     package let encryption: ObjectEncryption
     private let key: SymmetricKey
 
     package init(_ encryption: ObjectEncryption, dataKey: SymmetricKey) { (self.encryption, key) = (encryption, dataKey) }
 
-    package static func newDataKey() -> SymmetricKey { SymmetricKey(data: randomBytes(32)) }
+    package static func newDataKey() -> SymmetricKey {
+        let key = unsafe SymmetricKey.filled { unsafe getentropy($0.baseAddress, $0.count) == 0 }
+        return key ?? SymmetricKey(size: .bits256)
+    }
 
     /// One system call. swift-crypto makes one for every eight bytes.
     private static func randomBytes(_ count: Int) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: count)
+        var bytes = [UInt8](byteCountMax: count) { $0.append(repeating: 0, count: count) }
         guard unsafe getentropy(&bytes, count) == 0 else { return bytes.map { _ in .random(in: .min ... .max) } }
         return bytes
     }
@@ -34,22 +37,10 @@ package struct ObjectCipher: Sendable {
     func seal(_ plaintext: ByteBuffer, in stream: Stream, first: UInt64, isEnd: Bool, to sealed: inout ByteBuffer) {
         if first == 0 { sealed.writeBytes(stream.nonce) }
         let count = Int(CipherLayout.blockCount(of: UInt64(plaintext.readableBytes)))
-        // No pointer outlives its call.
-        unsafe plaintext.withUnsafeReadableBytes { bytes in
-            for index in 0..<count {
-                let start = index * CipherLayout.blockByteCount
-                let block = unsafe UnsafeRawBufferPointer(
-                    rebasing: bytes[start..<min(start + CipherLayout.blockByteCount, bytes.count)])
-                let (nonce, header) = position(stream, first + UInt64(index), isLast: isEnd && index == count - 1)
-                guard
-                    let box = try? unsafe AES.GCM.seal(
-                        block, using: key, nonce: AES.GCM.Nonce(data: nonce), authenticating: header),
-                    let combined = box.combined
-                else { preconditionFailure("a key of 256 bits seals any block") }
-                _ = unsafe combined.withUnsafeBytes {
-                    unsafe sealed.writeBytes(UnsafeRawBufferPointer(rebasing: $0[CipherLayout.nonceByteCount...]))
-                }
-            }
+        var rest = plaintext
+        for index in 0..<count {
+            let (nonce, header) = position(stream, first + UInt64(index), isLast: isEnd && index == count - 1)
+            key.seal(rest.take(CipherLayout.blockByteCount), nonce: nonce, header: header, to: &sealed)
         }
     }
 
@@ -58,16 +49,7 @@ package struct ObjectCipher: Sendable {
         throws(EngineError)
     {
         let (nonce, header) = position(stream, number, isLast: isLast)
-        let count = block.readableBytes - CipherLayout.tagByteCount
-        guard count >= 0 else { throw Self.notAuthentic }
-        // No pointer outlives its call.
-        let box = try? unsafe block.withUnsafeReadableBytes {
-            try unsafe AES.GCM.SealedBox(
-                nonce: AES.GCM.Nonce(data: nonce), ciphertext: UnsafeRawBufferPointer(rebasing: $0[..<count]),
-                tag: UnsafeRawBufferPointer(rebasing: $0[count...]))
-        }
-        guard let box, let opened = try? AES.GCM.open(box, using: key, authenticating: header) else { throw Self.notAuthentic }
-        _ = unsafe opened.withUnsafeBytes { unsafe plaintext.writeBytes($0) }
+        guard key.open(block, nonce: nonce, header: header, to: &plaintext) else { throw Self.notAuthentic }
     }
 
     static let sealedBlockByteCount = CipherLayout.blockByteCount + CipherLayout.tagByteCount
@@ -80,11 +62,12 @@ package struct ObjectCipher: Sendable {
     private func position(_ stream: Stream, _ number: UInt64, isLast: Bool) -> (nonce: [UInt8], header: [UInt8]) {
         var nonce = stream.nonce
         for byte in 0..<8 where number > 0 { nonce[byte] ^= UInt8(truncatingIfNeeded: number >> (8 * byte)) }
-        let header = [UInt8](byteCountMax: 11 + encryption.context.count) {
+        let context = encryption.context
+        let header = [UInt8](byteCountMax: 11 + context.count) {
             $0.appendLittleEndian(stream.part)
             $0.appendLittleEndian(number)
             $0.append(isLast ? 1 : 0)
-            $0.append(copying: encryption.context.span)
+            $0.append(copying: context.span)
         }
         return (nonce, header)
     }
@@ -101,7 +84,8 @@ package struct ObjectCipher: Sendable {
     package func open(_ sealed: ByteBuffer, part: UInt16 = 0) throws(EngineError) -> ByteBuffer {
         var sealed = sealed
         guard let nonce = sealed.readBytes(length: CipherLayout.nonceByteCount) else { throw Self.notAuthentic }
-        var (plaintext, number) = (ByteBuffer(), UInt64(0))
+        var plaintext = ByteBufferAllocator().buffer(capacity: max(0, sealed.readableBytes - CipherLayout.tagByteCount))
+        var number: UInt64 = 0
         repeat {
             let block = sealed.take(Self.sealedBlockByteCount)
             try open(
