@@ -1,8 +1,10 @@
 /// A cache that accounts share. When it is full, it evicts single entries of the account that holds the most bytes, so no account
 /// can push another below an equal share.
+@usableFromInline
 package struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
-    private struct Entry: Sendable {
-        let value: Value
+    @usableFromInline
+    struct Entry: Sendable {
+        @usableFromInline let value: Value
         let account: String
         let byteCount: Int
         /// In its account's `keys`.
@@ -15,7 +17,7 @@ package struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
     }
 
     private let byteCountMax: Int
-    private var entries: [Key: Entry] = [:]
+    @usableFromInline var entries: [Key: Entry] = [:]
     private var shares: [String: Share] = [:]
     /// Victims are scattered, so a hit writes nothing, and a cycle through too many keys still has hits.
     private var scatter: UInt64 = 0
@@ -25,6 +27,7 @@ package struct FairCache<Key: Hashable & Sendable, Value: Sendable>: Sendable {
 
     package var count: Int { entries.count }
 
+    @inlinable
     package subscript(key: Key) -> Value? { entries[key]?.value }
 
     package mutating func insert(_ value: Value, for key: Key, of account: String, byteCount size: Int) {

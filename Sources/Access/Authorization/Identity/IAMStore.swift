@@ -47,9 +47,11 @@ package final class IAMStore<Engine: ObjectEngine>: Sendable {
 
 extension AccessRecords: IAMRecords {}
 
-private struct KnownCredential: Sendable {
+private final class KnownCredential: Sendable {
     let credential: S3Credential
     let stateID: UInt64
+
+    init(credential: S3Credential, stateID: UInt64) { (self.credential, self.stateID) = (credential, stateID) }
 
     func holds(in records: AccessRecords) -> Bool {
         guard let caller = credential.recorded else { return false }
