@@ -199,11 +199,13 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             == .admitted
     }
 
-    /// From the documents that admitted the caller. Nil: the bucket has none. Lifecycle rules are missing once they
+    /// From the documents that admitted the caller. Nil: the bucket has none. Large lifecycle rules are missing once they
     /// have left the cache.
     package func settings(for request: borrowing ClientRequest) -> BucketSettings? {
         guard let position = request.right?.documents else { return nil }
-        return documents[position, engine.stateID]?.rules.settings ?? request.right?.held?.rules.settings
+        let held = request.right?.held?.rules.settings
+        if held?.isWhole == true { return held }
+        return documents[position, engine.stateID]?.rules.settings ?? held
     }
 
     /// Whether the caller of a request that was admitted for something else has `s3:GetObjectTagging` for a key of the same bucket.

@@ -42,10 +42,10 @@ package struct BucketRules: Sendable {
 }
 
 extension BucketRules {
-    /// Without the lifecycle and CORS rules, which can be large and decide nothing.
+    /// Without CORS rules and large lifecycle rules, which decide nothing.
     package var essentials: BucketRules {
         var rules = self
-        (rules.cors, rules.settings) = (nil, BucketSettings(encryption: settings.encryption))
+        (rules.cors, rules.settings) = (nil, settings.essentials)
         return rules
     }
 
