@@ -12,8 +12,8 @@ final class Inquiry {
     private let context: RequestContext
     /// Some are looked for in all headers, or in the whole query.
     private var answers: [(key: ContextKey, value: ContextValue?)] = []
-    private var stepCount = 0
-    private(set) var isExcessive = false
+    @safe @exclusivity(unchecked) private var stepCount = 0
+    @safe @exclusivity(unchecked) private(set) var isExcessive = false
 
     init(_ request: Request, _ context: @escaping RequestContext) {
         self.request = request

@@ -1,3 +1,5 @@
+import TextFormats
+
 /// What is to be decided.
 package struct Request: Sendable {
     package var principal: Principal
@@ -15,6 +17,18 @@ package struct Request: Sendable {
     }
 
     package static func arn(bucket: String, key: String? = nil) -> String {
-        key.map { "arn:aws:s3:::\(bucket)/\($0)" } ?? "arn:aws:s3:::\(bucket)"
+        arn(bucket: bucket, keyBytes: key.map { Array($0.utf8) })
+    }
+
+    /// Bytes that are not UTF-8 become replacement characters.
+    package static func arn(bucket: String, keyBytes key: [UInt8]?) -> String {
+        String(asciiByteCountMax: 14 + bucket.utf8.count + (key?.count ?? 0)) { text in
+            var bucket = bucket
+            text.append("arn:aws:s3:::")
+            bucket.withUTF8 { unsafe text.append(copying: $0) }
+            guard let key else { return }
+            text.append("/")
+            unsafe key.withUnsafeBufferPointer { unsafe text.append(copying: $0) }
+        }
     }
 }

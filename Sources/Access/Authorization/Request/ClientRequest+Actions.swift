@@ -35,7 +35,7 @@ extension ClientRequest {
             if enablesLock { needed += [.bucket(.putBucketObjectLockConfiguration), .bucket(.putBucketVersioning)] }
         }
         // The answer would tell something of an object that the caller may not read.
-        if operation.has(.comparesTag), ifRevision != nil || !ifMatch.isEmpty || ifNoneMatch.contains(where: { $0 != "*" }) {
+        if ifRevision != nil || !ifMatch.isEmpty || ifNoneMatch.contains(where: { $0 != "*" }), operation.has(.comparesTag) {
             needed.append(.newObject(.getObject))
         }
         if operation == .renameObject, !ifMatch.isEmpty || hasOtherPreconditions {
@@ -43,8 +43,8 @@ extension ClientRequest {
         }
         // The end of the lease deletes the object.
         if lease != 0, operation.has(.createsObject) { needed.append(.object(.deleteObject)) }
-        if operation.describesObject, objectTags != nil { needed.append(.newObject(.putObjectTagging)) }
-        if operation.has(.takesObjectACL), grantsToOthers { needed.append(.newObject(.putObjectAcl)) }
+        if objectTags != nil, operation.describesObject { needed.append(.newObject(.putObjectTagging)) }
+        if grantsToOthers, operation.has(.takesObjectACL) { needed.append(.newObject(.putObjectAcl)) }
         if mentionsProtection, operation.has(.takesObjectACL) {
             if options[.objectLockMode] != nil { needed.append(.newObject(.putObjectRetention)) }
             if options[.objectLockLegalHold] == "ON" { needed.append(.newObject(.putObjectLegalHold)) }
@@ -61,7 +61,7 @@ extension ClientRequest {
     var opensToOthers: Bool {
         switch operation {
         case .putBucketACL, .putObjectACL: true
-        default: operation.has(.takesObjectACL) && grantsToOthers
+        default: grantsToOthers && operation.has(.takesObjectACL)
         }
     }
 }

@@ -146,8 +146,7 @@ extension BucketRules {
             if publicAccessBlock.contains(.ignorePublicACLs) { list = list.toAccounts }
             policies.accessControlList = list
         }
-        let resource = Request.arn(
-            bucket: bucket, key: needed.resource == .bucket ? nil : String(decoding: key, as: UTF8.self))
+        let resource = Request.arn(bucket: bucket, keyBytes: needed.resource == .bucket ? nil : key)
         let asked = Request(principal: principal, action: action, resource: resource, resourceAccount: resourceAccount)
         let isOnObject = needed.resource == .object && action.isOnExistingObject
         var dependsOnObject = false
