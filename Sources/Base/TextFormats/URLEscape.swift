@@ -46,12 +46,21 @@ package enum PathEscape {
     }
 
     @inlinable
+    package static func isUnreserved(_ byte: UInt8) -> Bool {
+        switch byte {
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),
+            UInt8(ascii: "~"):
+            true
+        default: false
+        }
+    }
+
+    @inlinable
     package static func append(_ raw: some Sequence<UInt8>, keepingSlashes: Bool, to bytes: inout [UInt8]) {
         for byte in raw {
             switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),
-                UInt8(ascii: "~"):
+            case _ where isUnreserved(byte):
                 bytes.append(byte)
             case UInt8(ascii: "/") where keepingSlashes:
                 bytes.append(byte)

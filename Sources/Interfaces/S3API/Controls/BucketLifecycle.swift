@@ -65,22 +65,35 @@ extension S3Operations {
         let rules = access.settings(for: request)?.lifecycle
         guard let deadline = rules?.expiration(key: request.key, size: size, tags: tags, modified: modified, day: lifecycleDay)
         else { return }
-        headers.add(name: "x-amz-expiration", value: "expiry-date=\"\(deadline.date)\", rule-id=\"\(deadline.ruleID)\"")
+        let id = deadline.escapedRuleID
+        headers.add(name: "x-amz-expiration", byteCountMax: 26 + HTTPDate.byteCount + id.utf8.count) { text in
+            text.append("expiry-date=\"")
+            HTTPDate.write(milliseconds: deadline.shownMilliseconds, to: &text)
+            text.append("\", rule-id=\"")
+            text.append(copying: id)
+            text.append("\"")
+        }
     }
 
     /// Adds when a rule aborts the upload, if one does.
     func addAbortion(initiated: UInt64, _ request: ClientRequest, to headers: inout HTTPResponseHeaders) {
         let rules = access.settings(for: request)?.lifecycle
         guard let deadline = rules?.uploadExpiration(key: request.key, initiated: initiated, day: lifecycleDay) else { return }
-        headers.add(name: "x-amz-abort-date", value: deadline.date)
-        headers.add(name: "x-amz-abort-rule-id", value: deadline.ruleID)
+        headers.add(name: "x-amz-abort-date", value: HTTPDate.text(milliseconds: deadline.shownMilliseconds))
+        headers.add(name: "x-amz-abort-rule-id", value: deadline.escapedRuleID)
     }
 }
 
 extension LifecycleConfiguration.Deadline {
     /// At most the last day of the year 9999.
-    fileprivate var date: String { HTTPDate.text(milliseconds: min(milliseconds, 253_402_214_400_000)) }
-    fileprivate var ruleID: String { PathEscape.encode(Array(rule.id.utf8)) }
+    fileprivate var shownMilliseconds: UInt64 { min(milliseconds, 253_402_214_400_000) }
+
+    fileprivate var escapedRuleID: String {
+        let id = ruleID
+        let bytes = id.utf8.span
+        for index in bytes.indices where !PathEscape.isUnreserved(bytes[index]) { return PathEscape.encode(Array(id.utf8)) }
+        return id
+    }
 }
 
 extension XMLWriter {

@@ -106,7 +106,7 @@ extension HTTPResponseHeaders {
             if let digest = request.first(name: name) { add(name: name, value: digest) }
             return
         }
-        add(name: Names.algorithm, value: algorithm)
+        add(name: "x-amz-server-side-encryption", byteCountMax: algorithm.utf8.count) { $0.append(copying: algorithm) }
         if encryption.kind == .named { add(name: Names.keyID, value: encryption.keyID) }
         if encryption.usesBucketKey { add(name: Names.bucketKey, value: "true") }
         if withContext, !encryption.context.isEmpty { add(name: Names.context, value: Base64.encode(encryption.context)) }

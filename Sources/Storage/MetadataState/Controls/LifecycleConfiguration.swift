@@ -23,7 +23,12 @@ package struct LifecycleConfiguration: FieldRecord {
 
     package struct Deadline: Hashable, Sendable {
         package var milliseconds: UInt64
-        package var rule: LifecycleRule
+        /// A rule is costly to copy, so this shares the configuration's array.
+        fileprivate let rules: [LifecycleRule]
+        fileprivate let index: Int
+
+        package var rule: LifecycleRule { rules[index] }
+        package var ruleID: String { rules[index].id }
     }
 
     package var rules: [LifecycleRule]
@@ -96,7 +101,7 @@ package struct LifecycleConfiguration: FieldRecord {
                 if let found, !(action.isColder(than: found.action.storageClass) ?? (time > found.deadline.milliseconds)) {
                     continue
                 }
-                found = (action, Deadline(milliseconds: time, rule: rules[index]))
+                found = (action, Deadline(milliseconds: time, rules: rules, index: index))
             }
         }
         return found?.action.isColder(than: attributes.storageClass ?? "STANDARD") == false ? nil : found
@@ -114,7 +119,7 @@ package struct LifecycleConfiguration: FieldRecord {
         for index in rules.indices where rules[index].isEnabled && rules[index].filter.matches(key: key, size: size, tags: tags)
         {
             guard let time = deadline(rules[index]), time < found?.milliseconds ?? .max else { continue }
-            found = Deadline(milliseconds: time, rule: rules[index])
+            found = Deadline(milliseconds: time, rules: rules, index: index)
         }
         return found
     }
