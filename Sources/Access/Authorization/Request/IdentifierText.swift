@@ -9,10 +9,14 @@ import TextFormats
 /// position  index (8 bytes, big-endian), offset (4 bytes, big-endian): 12 bytes are 16 characters without padding
 /// ```
 extension ObjectVersionID {
-    package var text: String {
+    package static var textByteCountMax: Int { CommitPosition.characterCount }
+
+    package var text: String { self == .null ? "null" : String(asciiByteCountMax: Self.textByteCountMax) { write(to: &$0) } }
+
+    package func write(to text: inout OutputSpan<UInt8>) {
         switch self {
-        case .null: "null"
-        case .version(let position): position.text
+        case .null: text.append("null")
+        case .version(let position): position.write(to: &text)
         }
     }
 
@@ -39,21 +43,21 @@ extension UploadID {
 }
 
 extension CommitPosition {
-    private static let characterCount = 16
+    fileprivate static let characterCount = 16
 
-    fileprivate var text: String {
+    fileprivate var text: String { String(asciiByteCountMax: Self.characterCount) { write(to: &$0) } }
+
+    fileprivate func write(to text: inout OutputSpan<UInt8>) {
         // One access for all characters: many requests name a version.
         let alphabet = Base64URL.alphabet.digits
-        return String(asciiByteCountMax: Self.characterCount) { text in
-            // 96 bits as 16 groups of 6, the most significant first.
-            for group in 0..<Self.characterCount {
-                let shift = 90 - group * 6
-                let bits =
-                    shift >= 32
-                    ? index >> UInt64(shift - 32)
-                    : index << UInt64(32 - shift) | UInt64(offset) >> UInt64(shift)
-                text.append(alphabet[Int(bits & 63)])
-            }
+        // 96 bits as 16 groups of 6, the most significant first.
+        for group in 0..<Self.characterCount {
+            let shift = 90 - group * 6
+            let bits =
+                shift >= 32
+                ? index >> UInt64(shift - 32)
+                : index << UInt64(32 - shift) | UInt64(offset) >> UInt64(shift)
+            text.append(alphabet[Int(bits & 63)])
         }
     }
 

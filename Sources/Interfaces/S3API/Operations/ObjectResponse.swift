@@ -62,7 +62,8 @@ extension HTTPResponseHeaders {
     mutating func addVersion(_ versionID: ObjectVersionID, _ versioning: BucketVersioning) {
         switch versioning {
         case .unversioned: break
-        case .enabled, .suspended: add(name: "x-amz-version-id", value: versionID.text)
+        case .enabled, .suspended:
+            add(name: "x-amz-version-id", byteCountMax: ObjectVersionID.textByteCountMax) { versionID.write(to: &$0) }
         }
     }
 
