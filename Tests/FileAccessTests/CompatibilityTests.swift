@@ -23,6 +23,26 @@ import Testing
         #expect(try file.bytes(at: 1_000, count: 5) == [])
     }
 
+    @Test("Uncached writes of any alignment mix with ordinary ones", arguments: TestedFileSystem.Kind.allCases, [0, 1])
+    func uncachedWrites(_ kind: TestedFileSystem.Kind, memoryOffset: Int) throws {
+        let tested = try TestedFileSystem(kind)
+        let file = try tested.fileSystem.open(tested.path("a"), .createNew)
+        let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 16_384, alignment: directAlignment)
+        defer { memory.deallocate() }
+        var expected = [UInt8](repeating: 1, count: 4_096)
+        try file.write(expected)
+        for count in [8_192, 5, 4_096, 4_091, 4_096] {
+            let bytes = (0..<count).map { UInt8(($0 + expected.count) % 251) }
+            let part = memory.part(memoryOffset..<memoryOffset + count)
+            part.copyBytes(from: bytes)
+            try file.writeUncached(UnsafeRawBufferPointer(part), at: UInt64(expected.count))
+            expected += bytes
+        }
+        try file.write([2], at: UInt64(expected.count))
+        expected.append(2)
+        #expect(try file.bytes(at: 0, count: 100_000) == expected)
+    }
+
     @Test("Truncation shortens, and lengthens with zeros", arguments: TestedFileSystem.Kind.allCases)
     func truncation(_ kind: TestedFileSystem.Kind) throws {
         let tested = try TestedFileSystem(kind)

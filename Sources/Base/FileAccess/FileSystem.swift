@@ -37,6 +37,9 @@ package protocol File: AnyObject, Sendable {
     var path: String { get }
     /// Writes all of `bytes`, or throws after a part of them.
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError)
+    /// As `write`, but bypasses the page cache if the file system allows it and the offset and length are multiples of
+    /// `directAlignment`. The bytes still need `synchronize`. No other thread may use this handle meanwhile.
+    func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError)
     /// Fills `buffer`, unless the file ends before; returns how many bytes there were.
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) throws(FileSystemError) -> Int
     /// Makes content and size durable. After a failure nothing is known of what was written since the last success, and
@@ -165,6 +168,10 @@ extension FileSystem {
 }
 
 extension File {
+    package func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+        try unsafe write(bytes, at: offset)
+    }
+
     package func startReadahead(from offset: UInt64, byteCount: UInt64) {}
 
     /// So many bytes, or those up to the file's end.

@@ -28,6 +28,30 @@ final class POSIXFile: File {
         }
     }
 
+    #if os(Linux)
+        func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+            let flags = try retried("fcntl", path) { fcntl(descriptor, F_GETFL) }
+            guard (bytes.count | Int(offset)).isMultiple(of: directAlignment),
+                fcntl(descriptor, F_SETFL, flags | directFlag) == 0
+            else { return try unsafe write(bytes, at: offset) }
+            var failure: FileSystemError?
+            do { try unsafe writeFromAlignedMemory(bytes, at: offset) } catch { failure = error }
+            _ = try retried("fcntl", path) { fcntl(descriptor, F_SETFL, flags) }
+            guard let failure else { return }
+            // Some file systems accept the flag and then refuse the alignment.
+            guard failure.number == EINVAL else { throw failure }
+            try unsafe write(bytes, at: offset)
+        }
+
+        private func writeFromAlignedMemory(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+            if Int(bitPattern: bytes.baseAddress).isMultiple(of: directAlignment) { return try unsafe write(bytes, at: offset) }
+            let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: directAlignment)
+            defer { unsafe copy.deallocate() }
+            unsafe copy.copyMemory(from: bytes)
+            try unsafe write(UnsafeRawBufferPointer(copy), at: offset)
+        }
+    #endif
+
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) throws(FileSystemError) -> Int {
         var filled = 0
         while filled < buffer.count {

@@ -118,9 +118,9 @@ extension OpenMode {
 #if os(Linux)
     // O_DIRECT of <fcntl.h>, which Swift's Glibc does not have; its number depends on the processor.
     #if arch(arm64) || arch(arm)
-        private let directFlag: Int32 = 0o200000
+        let directFlag: Int32 = 0o200000
     #else
-        private let directFlag: Int32 = 0o40000
+        let directFlag: Int32 = 0o40000
     #endif
 #endif
 

@@ -14,7 +14,7 @@ package final class ObjectDataWriter: Sendable {
     /// in memory.
     static let outstandingBatchesMax = 2
     /// The disk is asked to begin writing after so much, so that `finish` waits for no more than that, and what else is written
-    /// meanwhile (the log) for hardly more.
+    /// meanwhile (the log) for hardly more. Bodies up to this size stay cached. The rest of a larger one bypasses the cache if it can.
     static let writebackByteCount: UInt64 = 1 << 20
     /// Each request also covers this much of what came before. Pages that have reached the disk then leave the cache, so that an
     /// upload reuses them instead of evicting the metadata.
@@ -222,7 +222,12 @@ package final class ObjectDataWriter: Sendable {
             Result { () throws(FileSystemError) in
                 let first = batch.offset / UInt64(BodyFormat.blockByteCount)
                 let checksums = unsafe BodyFormat.blockChecksums(content, id: id, firstBlock: first)
-                try unsafe file.write(content, at: UInt64(BodyFormat.headerByteCount) + batch.offset)
+                let place = UInt64(BodyFormat.headerByteCount) + batch.offset
+                if batch.offset < Self.writebackByteCount {
+                    try unsafe file.write(content, at: place)
+                } else {
+                    try unsafe file.writeUncached(content, at: place)
+                }
                 return checksums
             }
         }.get()
