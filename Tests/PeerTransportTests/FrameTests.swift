@@ -35,6 +35,23 @@ struct FrameTests {
         #expect(decoded == bodies)
     }
 
+    @Test("A decoder that copies ends large bodies on a page boundary", arguments: [7, 8, 100_000, 1_000_000])
+    func copies(pieceByteCount: Int) throws {
+        let bodies = [1, 131_089, 17, 131_075, 5000].map { ByteBuffer(repeating: UInt8($0 & 255), count: $0) }
+        var stream = ByteBuffer()
+        for body in bodies { stream.writeImmutableBuffer(Self.frame(body)) }
+        var decoder = PeerFrameDecoder(byteCountMax: 200_000, copies: true)
+        var decoded: [ByteBuffer] = []
+        while var piece = stream.readSlice(length: min(pieceByteCount, stream.readableBytes)), piece.readableBytes > 0 {
+            while let body = try decoder.next(from: &piece) { decoded.append(body) }
+        }
+        try #require(decoded == bodies)
+        for body in [decoded[1], decoded[3]] {
+            let end = body.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) + $0.count }
+            #expect(end % 4096 == 0)
+        }
+    }
+
     @Test("A body that came in one read is a slice of that read")
     func slices() throws {
         let body = ByteBuffer(repeating: 1, count: 1000)

@@ -120,6 +120,8 @@ extension PeerTransport {
         entered(count: 1)
         ClientBootstrap(group: eventLoop)
             .channelOption(.recvAllocator, value: Self.receiveAllocator)
+            // TLS gathers all reads of a turn. A single one is still in the processor's cache when it is decoded.
+            .channelOption(.maxMessagesPerRead, value: 1)
             .channelOption(.autoRead, value: false)
             .channelInitializer { [self] channel in
                 channel.eventLoop.makeCompletedFuture { try accept(channel, moved: (lane, rest)) }

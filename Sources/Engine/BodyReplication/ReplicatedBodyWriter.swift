@@ -4,6 +4,7 @@ import Engines
 import MetadataState
 import NIOCore
 import ObjectDataStore
+import PeerTransport
 import Raft
 import ReplicaCore
 import RequestLog
@@ -72,7 +73,12 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         while bytes.readableBytes > 0 {
             let batch: ByteBuffer? = state.withLock { state in
                 if state.filling.capacity == 0 {
-                    state.filling = ByteBufferAllocator().buffer(capacity: ObjectDataWriter.batchByteCount)
+                    if let whole = bytes.readSlice(length: ObjectDataWriter.batchByteCount) {
+                        state.filling = whole
+                        state.length += UInt64(whole.readableBytes)
+                        return state.takeBatch(of: local.id)
+                    }
+                    state.filling = ByteBuffer(pageAlignedAfter: ObjectDataWriter.batchByteCount)
                 }
                 let room = ObjectDataWriter.batchByteCount - state.filling.readableBytes
                 guard var slice = bytes.readSlice(length: min(room, bytes.readableBytes)) else { return nil }

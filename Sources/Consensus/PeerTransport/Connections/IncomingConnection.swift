@@ -198,7 +198,8 @@ final class IncomingConnection: ChannelInboundHandler {
     func open(_ peer: PeerIdentity, version: UInt16) {
         self.peer = peer
         self.version = version
-        decoder = PeerFrameDecoder(byteCountMax: transport.settings.frameByteCountMax[lane])
+        decoder = PeerFrameDecoder(
+            byteCountMax: transport.settings.frameByteCountMax[lane], copies: lane == .body && belowTLS != nil)
         phase = .open
         answer(.welcome(lane), versions: version...version, as: transport.identity, to: peer)
     }

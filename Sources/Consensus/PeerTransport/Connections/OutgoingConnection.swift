@@ -205,6 +205,11 @@ final class OutgoingConnection: ChannelInboundHandler {
             outbox.writeImmutableBuffer(body)
             if let rest { outbox.writeImmutableBuffer(rest) }
             outboxLoad.byteCount += bodyByteCount
+        } else if let rest, body.readableBytes <= Self.copiedByteCountMax {
+            outbox.writeImmutableBuffer(body)
+            outboxLoad.byteCount += body.readableBytes
+            writeOutbox()
+            write(rest, Load(frameCount: 0, byteCount: rest.readableBytes))
         } else {
             writeOutbox()
             write(body, Load(frameCount: 0, byteCount: body.readableBytes))

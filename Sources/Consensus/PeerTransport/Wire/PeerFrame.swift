@@ -14,9 +14,10 @@ package enum PeerFrame {
 }
 
 /// Takes frames off what arrives. A body that came in one read is a slice of that read; one that is spread over several is put
-/// together in memory that grows with what arrives, whatever its length says.
+/// together in memory that grows with what arrives, whatever its length says, unless the decoder `copies`.
 package struct PeerFrameDecoder: Sendable {
     private let byteCountMax: Int
+    private let copies: Bool
     /// The beginning of a frame whose end has not come.
     private var partial = ByteBuffer()
 
@@ -24,15 +25,19 @@ package struct PeerFrameDecoder: Sendable {
     package var heldByteCount: Int { partial.readableBytes }
     package var reservedByteCount: Int { partial.capacity }
 
-    /// - Parameter byteCountMax: of a body.
-    package init(byteCountMax: Int) {
+    /// - Parameters:
+    ///   - byteCountMax: of a body.
+    ///   - copies: gives each body its own memory, reserved as soon as its length is known. Use it behind TLS for bodies that are
+    ///     kept: while a slice of its buffer lives, NIOSSL copies the buffer's whole capacity before the next read.
+    package init(byteCountMax: Int, copies: Bool = false) {
+        self.copies = copies
         self.byteCountMax = byteCountMax
     }
 
     /// - Parameter input: what has arrived; what the frame takes is taken off it. All of it if there is no whole frame.
     /// - Returns: a body, or nil while there is more to come. Not to be called again once it has thrown.
     package mutating func next(from input: inout ByteBuffer) throws(PeerWireFault) -> ByteBuffer? {
-        if partial.readableBytes > 0 { return try complete(from: &input) }
+        if copies || partial.readableBytes > 0 { return try complete(from: &input) }
         if let (byteCount, checksum) = try header(of: input), input.readableBytes >= PeerFrame.headerByteCount + byteCount {
             input.moveReaderIndex(forwardBy: PeerFrame.headerByteCount)
             return try body(of: byteCount, checksum, from: &input)
@@ -45,6 +50,11 @@ package struct PeerFrameDecoder: Sendable {
     private mutating func complete(from input: inout ByteBuffer) throws(PeerWireFault) -> ByteBuffer? {
         partial.fill(upTo: PeerFrame.headerByteCount, from: &input)
         guard let (byteCount, checksum) = try header(of: partial) else { return nil }
+        if copies, partial.readableBytes + partial.writableBytes < PeerFrame.headerByteCount + byteCount {
+            var whole = ByteBuffer(pageAlignedAfter: PeerFrame.headerByteCount + byteCount)
+            whole.writeBuffer(&partial)
+            partial = whole
+        }
         partial.fill(upTo: PeerFrame.headerByteCount + byteCount, from: &input)
         guard partial.readableBytes == PeerFrame.headerByteCount + byteCount else { return nil }
         var frame = partial
@@ -72,6 +82,18 @@ package struct PeerFrameDecoder: Sendable {
 }
 
 extension ByteBuffer {
+    /// An empty buffer with room for `byteCount` bytes. If they are many, they end on a page boundary, so that whole pages at
+    /// their end can go to a direct write without another copy.
+    package init(pageAlignedAfter byteCount: Int) {
+        let mask = byteCount < 128 << 10 ? 0 : 4095
+        var buffer = ByteBufferAllocator().buffer(capacity: byteCount + mask)
+        let start = unsafe buffer.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) }
+        let padding = (0 &- start &- byteCount) & mask
+        buffer.moveWriterIndex(to: padding)
+        buffer.moveReaderIndex(to: padding)
+        self = buffer
+    }
+
     /// Moves bytes from `input` until this buffer has `byteCount` of them, or `input` is empty.
     mutating func fill(upTo byteCount: Int, from input: inout ByteBuffer) {
         let missing = Swift.min(byteCount - readableBytes, input.readableBytes)
