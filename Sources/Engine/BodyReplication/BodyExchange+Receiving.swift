@@ -76,7 +76,7 @@ extension BodyExchange {
         let (events, continuation) = AsyncStream.makeStream(of: BodyReception.Event.self)
         receptions[key] = BodyReception(id, continuation, at: BootClock.now)
         ledger.receptionBegan(id)
-        Task { [self] in
+        Task(executorPreference: executor) { [self] in
             let failure = await receive(key, id, events)
             loop.execute { [self] in
                 receptions[key] = nil
@@ -92,8 +92,7 @@ extension BodyExchange {
         -> BodyFailure?
     {
         do {
-            try await checkSpace()
-            let writer = try await store.makeWriter(for: id)
+            let writer = try await makeWriter(for: id)
             do {
                 return try await receive(key, events, into: writer)
             } catch {

@@ -1,4 +1,5 @@
 package import BodyCore
+import BodyIdentity
 package import Engines
 package import Logging
 import MetadataState
@@ -23,6 +24,7 @@ import Synchronization
 package final class BodyExchange: @unchecked Sendable {
     let node: NodeID
     let loop: any EventLoop
+    let executor: LoopExecutor
     let store: ObjectDataStore
     /// Is told of what comes.
     package let ledger: BodyLedger
@@ -71,6 +73,7 @@ package final class BodyExchange: @unchecked Sendable {
         self.settings = settings
         self.logger = logger
         loop = transport.eventLoop
+        executor = LoopExecutor(transport.eventLoop)
         peers = BodyPeers(of: node)
     }
 
@@ -131,6 +134,18 @@ package final class BodyExchange: @unchecked Sendable {
 
     /// - Throws: `.noSpace` where a body would take what is kept for the metadata.
     func checkSpace() async throws(EngineError) { try await reserve.checkBody(on: threads) }
+
+    /// Checks the free space and creates the file, in one job on the pool.
+    func makeWriter(for id: BodyID) async throws(EngineError) -> ObjectDataWriter {
+        let outcome = await store.threads.runBlocking { [reserve, store] () -> Result<ObjectDataWriter, EngineError> in
+            do throws(EngineError) { try reserve.checkBody() } catch { return .failure(error) }
+            do throws(ObjectDataStoreError) { return .success(try store.makeWriterBlocking(for: id)) } catch {
+                return .failure(EngineError(error))
+            }
+        }
+        guard let outcome else { throw EngineError(.unavailable, "the node is stopping") }
+        return try outcome.get()
+    }
 
     func nextNumber() -> UInt64 {
         lastNumber += 1

@@ -48,12 +48,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
     ) async throws(EngineError) {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
-        try await exchange.checkSpace()
         isCopy = id != nil
-        let local: ObjectDataWriter
-        do throws(ObjectDataStoreError) {
-            local = if let id { try await exchange.store.makeWriter(for: id) } else { try await exchange.store.makeWriter() }
-        } catch { throw EngineError(error) }
+        let local = try await exchange.makeWriter(for: id ?? exchange.store.makeID())
         do throws(EngineError) {
             stream = try await exchange.begin(local.id, requirement)
         } catch {
@@ -109,7 +105,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
                 await localFailed(error)
             }
         }
-        _ = try await wait(for: .room)
+        // The first batch cannot fill a window.
+        if state.withLock({ $0.length }) > UInt64(ObjectDataWriter.batchByteCount) { _ = try await wait(for: .room) }
     }
 
     /// - Returns: nil if the body has to be sent again.

@@ -62,10 +62,14 @@ package final class ObjectDataStore: Sendable {
     /// one body at the same time; each replaces what there is when it finishes. The caller knows that all of them write the same.
     /// - Throws: `.noSpace`, `.tooManyOpenFiles`, `.failed`, `.closed`.
     package func makeWriter(for id: BodyID) async throws(ObjectDataStoreError) -> ObjectDataWriter {
+        try await perform { [self] () throws(ObjectDataStoreError) in try makeWriterBlocking(for: id) }
+    }
+
+    /// As `makeWriter`, for a caller that is already on `threads`.
+    package func makeWriterBlocking(for id: BodyID) throws(ObjectDataStoreError) -> ObjectDataWriter {
+        guard isOpen else { throw .closed }
         let writer = BodyID(origin: origin, sequence: nextWriter.add(1, ordering: .relaxed).oldValue)
-        return try await perform { () throws(ObjectDataStoreError) in
-            try ObjectDataWriter(TemporaryName(body: id, writer: writer), store: self)
-        }
+        return try ObjectDataWriter(TemporaryName(body: id, writer: writer), store: self)
     }
 
     /// A reader of a body, which holds the file: the bytes stay readable whatever is deleted meanwhile.

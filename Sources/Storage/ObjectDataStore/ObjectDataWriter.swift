@@ -79,11 +79,13 @@ package final class ObjectDataWriter: Sendable {
 
     deinit {
         let phase = state.withLock { $0.phase }
-        guard phase == .writing || phase == .finishing else { return }
-        let (store, path) = (store, path)
+        guard phase != .finished else { return }
+        let (store, path, file) = (store, path, file)
         // If the pool has stopped, the next start's sweep finds the file.
         store.submit { isActive in
-            if isActive { store.removeLogged(path) }
+            if isActive, phase != .ended { store.removeLogged(path) }
+            // Closing a removed file frees its blocks, which is too slow for an event loop.
+            withExtendedLifetime(file) {}
         }
     }
 
@@ -93,7 +95,8 @@ package final class ObjectDataWriter: Sendable {
         var bytes = bytes
         while bytes.readableBytes > 0 {
             let (hasBatch, failure) = state.withLock { state in
-                (Self.fill(&state, from: &bytes), Self.failure(of: state))
+                // The first batch waits for the second, so that `finish` writes a short body in a single job.
+                (Self.fill(&state, from: &bytes) && state.length > UInt64(Self.batchByteCount), Self.failure(of: state))
             }
             if let failure { throw await giveUp(failure) }
             if hasBatch { startNextBatch() }
@@ -123,26 +126,31 @@ package final class ObjectDataWriter: Sendable {
     }
 
     private func finish(expecting expected: UInt32?) async throws(ObjectDataStoreError) -> StoredBody {
-        let failure = state.withLock { state in
-            let failure = Self.failure(of: state)
-            if failure == nil {
-                state.phase = .finishing
-                if state.filling.readableBytes > 0 { Self.enqueueFilling(&state) }
-            }
-            return failure
+        let (failure, rest) = state.withLock { state -> (ObjectDataStoreError?, [State.Batch]) in
+            if let failure = Self.failure(of: state) { return (failure, []) }
+            state.phase = .finishing
+            if state.filling.readableBytes > 0 { Self.enqueueFilling(&state) }
+            return (nil, exchange(&state.queue, with: []))
         }
         if let failure { throw await giveUp(failure) }
-        startNextBatch()
         await wait { $0.outstandingBatchCount == 0 }
-        let (length, checksums, late) = state.withLock { ($0.length, $0.blockChecksums, $0.failure) }
+        let (length, written, late) = state.withLock { ($0.length, $0.blockChecksums, $0.failure) }
         if let late { throw await giveUp(late) }
         let body = StoredBody(id: id, length: length)
-        let tableChecksum = BodyFormat.tableChecksum(checksums)
-        if let expected, expected != tableChecksum {
-            throw await giveUp(.damaged(file: path, block: nil, reason: "the content does not match what was announced"))
-        }
+        let tableChecksum: UInt32
         do throws(ObjectDataStoreError) {
-            try await store.perform { [self] () throws(ObjectDataStoreError) in try publish(body, checksums) }
+            tableChecksum = try await store.perform { [self] () throws(ObjectDataStoreError) -> UInt32 in
+                var checksums = written
+                for batch in rest {
+                    checksums += try ObjectDataStoreError.files { () throws(FileSystemError) in try writeBatch(batch) }
+                }
+                let found = BodyFormat.tableChecksum(checksums)
+                if let expected, expected != found {
+                    throw .damaged(file: path, block: nil, reason: "the content does not match what was announced")
+                }
+                try publish(body, checksums)
+                return found
+            }
         } catch {
             throw await giveUp(error)
         }
@@ -261,7 +269,7 @@ package final class ObjectDataWriter: Sendable {
 
     /// Waits until batches have ended so far that the condition holds.
     private func wait(until condition: @Sendable (borrowing State) -> Bool) async {
-        var isMet = false
+        var isMet = state.withLock { condition($0) }
         while !isMet {
             await withCheckedContinuation { continuation in
                 isMet = state.withLock { state in
