@@ -24,6 +24,7 @@ final class BodyReception {
 
     let events: AsyncStream<Event>.Continuation
     private var incoming: IncomingBody
+    private(set) var hasEnded = false
 
     init(_ id: BodyID, _ events: AsyncStream<Event>.Continuation, at now: ClockReading) {
         incoming = IncomingBody(id, at: now)
@@ -57,6 +58,7 @@ final class BodyReception {
     }
 
     private func end(with event: Event) {
+        hasEnded = true
         events.yield(event)
         events.finish()
     }
@@ -82,7 +84,7 @@ extension BodyExchange {
                 receptions[key] = nil
                 ledger.receptionEnded(id, isStored: failure == nil)
                 send(failure.map { .failed(key.stream, $0) } ?? .durable(key.stream), to: key.sender)
-                flush()
+                flushSoon()
             }
         }
     }
@@ -137,7 +139,8 @@ extension BodyExchange {
         loop.execute { [self] in
             receptions[key]?.wrote(upTo: byteCount)
             send(.accepted(key.stream, byteCount: byteCount), to: key.sender)
-            flush()
+            // A sender that has finished needs no more room. It gets this with the next frame or tick.
+            if receptions[key]?.hasEnded == false { flushSoon() }
         }
     }
 

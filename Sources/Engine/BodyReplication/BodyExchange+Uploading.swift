@@ -176,7 +176,7 @@ extension BodyExchange {
         for peer in uploads[stream]?.upload.receivers ?? [] where !send(message, to: peer) {
             change(stream) { $0.failed(on: peer, .unreachable) }
         }
-        flush()
+        flushSoon()
     }
 
     /// Tells an upload what has happened, and does what comes of it.

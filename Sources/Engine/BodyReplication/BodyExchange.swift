@@ -54,6 +54,7 @@ package final class BodyExchange: @unchecked Sendable {
     var silentPeers: Set<NodeID> = []
     /// Of streams and requests. Begins anywhere: what is on its way belongs to no later start of the process.
     private var lastNumber = UInt64.random(in: 0...UInt64.max >> 1)
+    private var isFlushQueued = false
     private var timer: RepeatedTask?
     private var saidStreamsAt = ClockReading.zero
     private(set) var isClosed = false
@@ -153,6 +154,7 @@ package final class BodyExchange: @unchecked Sendable {
     }
 
     private func tick() {
+        flush()
         let now = BootClock.now
         for stream in uploads.keys { change(stream) { $0.tick(after: settings.tickMilliseconds, at: now) } }
         if isCutOff { for stream in uploads.keys { change(stream) { $0.endWait() } } }
@@ -185,6 +187,16 @@ package final class BodyExchange: @unchecked Sendable {
     }
 
     func flush() { transport.flush() }
+
+    /// Flushes after the work that is already queued on the loop, so that its frames share a write.
+    func flushSoon() {
+        guard !isFlushQueued else { return }
+        isFlushQueued = true
+        loop.execute { [self] in
+            isFlushQueued = false
+            flush()
+        }
+    }
 
     func isConnected(to peer: NodeID) -> Bool { transport.isConnected(to: peer.rawValue, lane: .body) }
 
