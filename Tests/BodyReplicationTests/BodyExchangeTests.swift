@@ -54,6 +54,20 @@ struct BodyExchangeTests {
         }
     }
 
+    @Test("A receiver that has closed has removed its part of a body")
+    func closingReceiver() async throws {
+        try await BodyNode.withCluster { node, peers in
+            let writer = try await ReplicatedBodyStore(node.keeper, requirement: .majority).makeWriter()
+            try await writer.write(BodyNode.content)
+            for peer in peers {
+                try await eventually { !peer.paths().isEmpty }
+                await peer.exchange.close()
+                #expect(peer.paths() == [])
+            }
+            await writer.abort()
+        }
+    }
+
     @Test("Closing fails an upload that waits for peers that hang")
     func shutdown() async throws {
         try await BodyNode.withCluster { node, peers in

@@ -23,6 +23,7 @@ final class BodyReception {
     }
 
     let events: AsyncStream<Event>.Continuation
+    var task: Task<Void, Never>?
     private var incoming: IncomingBody
     private(set) var hasEnded = false
 
@@ -78,7 +79,7 @@ extension BodyExchange {
         let (events, continuation) = AsyncStream.makeStream(of: BodyReception.Event.self)
         receptions[key] = BodyReception(id, continuation, at: BootClock.now)
         ledger.receptionBegan(id)
-        Task(executorPreference: executor) { [self] in
+        let task = Task(executorPreference: executor) { [self] in
             let failure = await receive(key, id, events)
             loop.execute { [self] in
                 receptions[key] = nil
@@ -87,6 +88,7 @@ extension BodyExchange {
                 flushSoon()
             }
         }
+        receptions[key]?.task = task
     }
 
     /// - Returns: why it is not stored; nil: it is, durably.
@@ -104,7 +106,7 @@ extension BodyExchange {
         } catch let error as ObjectDataStoreError {
             return BodyFailure(error)
         } catch let error as EngineError {
-            return error.code == .noSpace ? .noSpace : .storage
+            return error.code == .noSpace ? .noSpace : error.code == .unavailable ? .busy : .storage
         } catch { return .storage }
     }
 

@@ -90,7 +90,8 @@ package final class BodyExchange: @unchecked Sendable {
 
     /// Ends all that waits: nothing is sent or received any more.
     package func close() async {
-        try? await loop.submit { [self] in
+        let tasks = try? await loop.submit { [self] () -> [Task<Void, Never>] in
+            flush()
             isClosed = true
             timer?.cancel()
             timer = nil
@@ -102,7 +103,10 @@ package final class BodyExchange: @unchecked Sendable {
             for request in requests.values { request.caller.fail(.unreachable) }
             requests = [:]
             served.removeAll()
+            return receptions.values.compactMap { $0.task }
         }.get()
+        // They run on the loop, so they have to end before it does.
+        for task in tasks ?? [] { await task.value }
     }
 
     package func configure(_ peers: BodyPeers) {
