@@ -22,7 +22,7 @@ package enum ASCIICase {
             // The spans check their bounds, and any eight bytes are a number.
             let left = unsafe text.bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self)
             let right = unsafe prefix.bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self)
-            guard left == right || lower(left) == lower(right) else { return false }
+            guard left == right || lower(word: left) == lower(word: right) else { return false }
             next += 8
         }
         return true
@@ -30,7 +30,7 @@ package enum ASCIICase {
 
     /// Each of eight bytes.
     @inlinable @inline(__always)
-    static func lower(_ word: UInt64) -> UInt64 {
+    package static func lower(word: UInt64) -> UInt64 {
         // Added to 7 bits, 0x3F carries into the eighth from "A" on, and 0x25 behind "Z".
         let low = word & 0x7F7F_7F7F_7F7F_7F7F
         let capitals = (low &+ 0x3F3F_3F3F_3F3F_3F3F) & ~(low &+ 0x2525_2525_2525_2525) & ~word & 0x8080_8080_8080_8080

@@ -39,21 +39,20 @@ package struct Base64Alphabet: Sendable {
     }
 
     func encode(_ bytes: [UInt8], isPadded: Bool) -> String {
-        var text: [UInt8] = []
-        text.reserveCapacity((bytes.count + 2) / 3 * 4)
-        var bits: UInt32 = 0
-        var bitCount = 0
-        for byte in bytes {
-            bits = bits << 8 | UInt32(byte)
-            bitCount += 8
-            while bitCount >= 6 {
-                bitCount -= 6
-                text.append(digits[Int(bits >> UInt32(bitCount) & 63)])
+        String(asciiByteCountMax: (bytes.count + 2) / 3 * 4) { text in
+            var bits: UInt32 = 0
+            var bitCount = 0
+            for byte in bytes {
+                bits = bits << 8 | UInt32(byte)
+                bitCount += 8
+                while bitCount >= 6 {
+                    bitCount -= 6
+                    text.append(digits[Int(bits &>> bitCount & 63)])
+                }
             }
+            if bitCount > 0 { text.append(digits[Int(bits &<< (6 - bitCount) & 63)]) }
+            while isPadded, !text.count.isMultiple(of: 4) { text.append(UInt8(ascii: "=")) }
         }
-        if bitCount > 0 { text.append(digits[Int(bits << UInt32(6 - bitCount) & 63)]) }
-        while isPadded, !text.count.isMultiple(of: 4) { text.append(UInt8(ascii: "=")) }
-        return String(decoding: text, as: UTF8.self)
     }
 
     /// Decodes digits without padding.

@@ -39,11 +39,15 @@ extension ByteBuffer {
         // More than the status line and the server's own headers take.
         let byteCountMax = 160 + status.reasonPhrase.utf8.count + lines.count
         writeText(byteCountMax: byteCountMax) { text in
-            text.append("HTTP/1.1 ")
-            text.append(UInt64(status.code))
-            text.append(" ")
-            text.append(fieldText: status.reasonPhrase)
-            text.append("\r\n")
+            if case .ok = status {
+                text.append("HTTP/1.1 200 OK\r\n")
+            } else {
+                text.append("HTTP/1.1 ")
+                text.append(UInt64(status.code))
+                text.append(" ")
+                text.append(fieldText: status.reasonPhrase)
+                text.append("\r\n")
+            }
             unsafe lines.withUnsafeBufferPointer { unsafe text.append(copying: $0) }
             text.append("Date: ")
             text.append(fieldText: date)

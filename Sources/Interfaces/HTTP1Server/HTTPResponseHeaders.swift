@@ -8,7 +8,7 @@ package struct HTTPResponseHeaders: Sendable, Equatable {
     private(set) var lines: [UInt8] = []
 
     /// What most responses need.
-    private static let initialCapacity = 448
+    private static let initialCapacity = 736
 
     package init() {}
 

@@ -1,4 +1,5 @@
 public import NIOCore
+import TextFormats
 
 extension ByteBuffer {
     /// Appends what `write` does.
@@ -17,19 +18,38 @@ extension ByteBuffer {
 extension OutputSpan<UInt8> {
     /// Control characters become spaces.
     mutating func append(fieldText text: String) {
-        var text = text
-        text.withUTF8 { text in
-            precondition(text.count <= freeCapacity, "a text is longer than its room")
-            unsafe withUnsafeMutableBufferPointer { buffer, initializedCount in
-                let room = unsafe UnsafeMutableBufferPointer(rebasing: buffer[initializedCount...])
-                // Over the pointers, as checks of each byte would keep the loop from being vectorized.
-                for index in text.indices {
-                    let byte = unsafe text[index]
-                    unsafe room[index] = (byte < 0x20 && byte != 0x09) || byte == 0x7F ? 0x20 : byte
-                }
-                initializedCount += text.count
-            }
+        let bytes = text.utf8.span
+        if bytes.hasControlCharacter {
+            for index in bytes.indices { append(bytes[index].isControl && bytes[index] != 0x09 ? 0x20 : bytes[index]) }
+        } else {
+            unsafe bytes.withUnsafeBufferPointer { unsafe append(copying: $0) }
         }
+    }
+}
+
+extension UInt8 {
+    fileprivate var isControl: Bool { self < 0x20 || self == 0x7F }
+}
+
+extension Span<UInt8> {
+    @inline(__always)
+    fileprivate var hasControlCharacter: Bool {
+        guard count >= 8 else {
+            for index in indices where self[index].isControl { return true }
+            return false
+        }
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var (marks, offset) = (UInt64(0), 0)
+        while offset < count {
+            // The span checks its bounds. The last word overlaps the one before it.
+            let word = unsafe bytes.unsafeLoadUnaligned(fromByteOffset: Swift.min(offset, count &- 8), as: UInt64.self)
+            // Subtracting sets the top bit of an ASCII byte that is below 0x20, or is 0x7F.
+            let low = word &- ones &* 0x20
+            let delete = (word ^ (ones &* 0x7F)) &- ones
+            marks |= (low | delete) & ~word
+            offset &+= 8
+        }
+        return marks & (ones &* 0x80) != 0
     }
 }
 
