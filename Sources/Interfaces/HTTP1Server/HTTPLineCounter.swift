@@ -34,7 +34,7 @@ struct HTTPLineCounter {
 }
 
 extension Span<UInt8> {
-    fileprivate func firstLineFeed(from start: Int) -> Int? {
+    func firstLineFeed(from start: Int) -> Int? {
         precondition(indices.contains(start))
         // The C library compares 32 bytes at once; a loop over a head's bytes would be felt in each request.
         return unsafe withUnsafeBytes { bytes in

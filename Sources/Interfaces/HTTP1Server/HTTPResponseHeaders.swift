@@ -85,10 +85,10 @@ extension HTTPResponseHeaders: Sequence, ExpressibleByDictionaryLiteral {
     package func first(name: String) -> String? {
         let nameByteCount = name.utf8.count
         var start = 0
-        while let end = lines[start...].firstIndex(of: UInt8(ascii: "\n")) {
+        while start < lines.count, let end = lines.span.firstLineFeed(from: start) {
             let colon = start + nameByteCount
             if colon + 2 < end, lines[colon] == UInt8(ascii: ":"),
-                lines[start..<colon].elementsEqual(name.utf8, by: { Self.lowercased($0) == Self.lowercased($1) })
+                lines[start..<colon].elementsEqual(name.utf8, by: { ASCIICase.lower($0) == ASCIICase.lower($1) })
             {
                 return String(decoding: lines[colon + 2..<end - 1], as: UTF8.self)
             }
@@ -97,9 +97,7 @@ extension HTTPResponseHeaders: Sequence, ExpressibleByDictionaryLiteral {
         return nil
     }
 
-    private static func lowercased(_ byte: UInt8) -> UInt8 { byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte }
-
-    package func contains(name: String) -> Bool { fields.contains { Self.has($0, name: name) } }
+    package func contains(name: String) -> Bool { first(name: name) != nil }
 
     package mutating func remove(name: String) {
         guard contains(name: name) else { return }

@@ -49,9 +49,11 @@ package struct S3Identity: Sendable, Hashable {
         guard let principal = recorded?.caller.principal, principal.kind != .root, let arn = principal.arn else {
             return owner.displayName
         }
-        let path = arn.utf8.split(separator: UInt8(ascii: "/"))
         // The caller chooses the name of a session, so that name alone could pass for a user's.
-        return path.suffix(principal.kind == .user ? 1 : 2).map { part in
+        if principal.kind == .user, let end = arn.utf8.lastIndex(of: UInt8(ascii: "/")) {
+            return String(arn[arn.utf8.index(after: end)...])
+        }
+        return arn.utf8.split(separator: UInt8(ascii: "/")).suffix(2).map { part in
             String(decoding: part.split(separator: UInt8(ascii: ":")).last ?? part, as: UTF8.self)
         }.joined(separator: "/")
     }
