@@ -46,10 +46,10 @@ extension HTTPRequestHeadFields {
         var isChunked = false
         var isPadded = false
         for (name, sent) in headers {
-            let value = Self.trimmed(sent)
-            isPadded = isPadded || value.utf8.count != sent.utf8.count
-            if value.utf8.count > Self.nonASCIIByteCountMax, value.utf8.count(where: { $0 >= 0x80 }) > Self.nonASCIIByteCountMax
-            {
+            // Few values are read here.
+            var value: String { Self.trimmed(sent) }
+            isPadded = isPadded || Self.unpaddedByteCount(of: sent) != sent.utf8.count
+            if sent.utf8.count > Self.nonASCIIByteCountMax, sent.utf8.count(where: { $0 >= 0x80 }) > Self.nonASCIIByteCountMax {
                 return nil
             }
             switch name.utf8.count {
@@ -82,7 +82,7 @@ extension HTTPRequestHeadFields {
             // A client of HTTP/1.0 cannot understand an interim response (RFC 9110, section 10.1.1).
             expectation = .none
         }
-        if method == .CONNECT {
+        if case .CONNECT = method {
             // As for `Upgrade`. A body has no meaning, and the decoder looks for none.
             framing = .length(0)
             keepsAlive = false
@@ -109,10 +109,15 @@ extension HTTPRequestHeadFields {
 
     /// The decoder leaves the white space after a value, which is no part of it (RFC 9112, section 5.1).
     private static func trimmed(_ value: String) -> String {
+        let count = unpaddedByteCount(of: value)
+        return count == value.utf8.count ? value : String(Substring(value.utf8.prefix(count)))
+    }
+
+    private static func unpaddedByteCount(of value: String) -> Int {
         let bytes = value.utf8.span
         var count = bytes.count
         while count > 0, bytes[count - 1] == 0x20 || bytes[count - 1] == 0x09 { count -= 1 }
-        return count == bytes.count ? value : String(Substring(value.utf8.prefix(count)))
+        return count
     }
 
     private static func isClose(_ option: String.UTF8View.SubSequence) -> Bool {

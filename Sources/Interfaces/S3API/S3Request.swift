@@ -35,7 +35,7 @@ package struct S3Request: Sendable {
         facts.ask(read: read, write: write)
         facts.add(headers)
         if !query.items.isEmpty { facts.add(query) }
-        if method == .POST, operation == .putObject {
+        if case .POST = method, operation == .putObject {
             facts.origin.proof = .form(signedAt: S3Timestamp.seconds(headers.first(name: "x-amz-date")))
         }
         self.facts = facts

@@ -118,9 +118,9 @@ package struct BodyPlan: Sendable {
     private static func checksum(_ headers: HTTPHeaders, trailerNames: [String]) throws(S3Error) -> Checksum? {
         var found: [Checksum] = []
         for (name, value) in headers where ASCIICase.hasPrefix(name, "x-amz-checksum-") {
-            let name = name.lowercased()
-            if ["x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-checksum-mode"].contains(name) { continue }
-            guard let algorithm = ChecksumAlgorithm.allCases.first(where: { $0.headerName == name }) else {
+            guard let algorithm = ChecksumAlgorithm.allCases.first(where: { ASCIICase.equal($0.headerName, name) }) else {
+                let options = ["x-amz-checksum-algorithm", "x-amz-checksum-type", "x-amz-checksum-mode"]
+                if options.contains(where: { ASCIICase.equal($0, name) }) { continue }
                 throw .checksumAlgorithmUnsupported
             }
             found.append(

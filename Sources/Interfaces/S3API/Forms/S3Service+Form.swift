@@ -10,7 +10,7 @@ import TextFormats
 extension S3Service {
     /// The bucket that a form is posted to; `nil`: the request is something else.
     func target(ofForm request: HTTPRequest) -> S3Target? {
-        guard request.method == .POST,
+        guard case .POST = request.method,
             ASCIICase.hasPrefix(request.headers.first(name: "content-type") ?? "", "multipart/form-data"),
             let target = try? S3Target(
                 parsing: request.target, host: request.headers.first(name: "host"), domains: configuration.domains),

@@ -99,7 +99,7 @@ extension StoredAttributes {
             guard name.utf8.count > userMetadataPrefix.utf8.count, ASCIICase.hasPrefix(name, userMetadataPrefix) else {
                 continue
             }
-            let short = String(name.lowercased().dropFirst(userMetadataPrefix.count))
+            let short = Substring(name.utf8.dropFirst(userMetadataPrefix.utf8.count)).lowercased()
             if let position = fields.firstIndex(where: { $0.name == short }) {
                 fields[position].value += "," + value
             } else {

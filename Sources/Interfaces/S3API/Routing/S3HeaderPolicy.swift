@@ -31,7 +31,7 @@ package enum S3HeaderPolicy {
                     if case nil = contentLength { contentLength = value }
                 } else if !authentication.take(name, value), !isSpent(name) {
                     if kept.isEmpty { kept.reserveCapacity(headers.count) }
-                    if let place = kept.firstIndex(where: { ASCIICase.equal($0.0, name) }), !hasOneValue(name.lowercased()) {
+                    if let place = kept.firstIndex(where: { ASCIICase.equal($0.0, name) }), !hasOneValue(name) {
                         kept[place].1 += "," + value
                     } else {
                         kept.append((name, value))
@@ -56,18 +56,16 @@ package enum S3HeaderPolicy {
 
     /// Headers that are no lists, and whose joined lines could pass for a value or be ignored. Others, such as a checksum or a length, are
     /// refused when their value is read.
-    private static func hasOneValue(_ lowercased: String) -> Bool {
-        switch lowercased {
-        case "x-amz-acl", "x-amz-checksum-mode", "x-amz-client-token", "x-amz-copy-source",
-            "x-amz-copy-source-if-modified-since", "x-amz-copy-source-if-unmodified-since", "x-amz-metadata-directive",
-            "x-amz-object-ownership", "x-amz-rename-source", "x-amz-rename-source-if-modified-since",
-            "x-amz-rename-source-if-unmodified-since", "x-amz-server-side-encryption-aws-kms-key-id", "x-amz-storage-class",
-            "x-amz-tagging", "x-amz-tagging-directive",
-            "x-amz-website-redirect-location":
-            true
-        default: false
-        }
-    }
+    private static let singleValueHeaders = [
+        "x-amz-acl", "x-amz-checksum-mode", "x-amz-client-token", "x-amz-copy-source",
+        "x-amz-copy-source-if-modified-since", "x-amz-copy-source-if-unmodified-since", "x-amz-metadata-directive",
+        "x-amz-object-ownership", "x-amz-rename-source", "x-amz-rename-source-if-modified-since",
+        "x-amz-rename-source-if-unmodified-since", "x-amz-server-side-encryption-aws-kms-key-id", "x-amz-storage-class",
+        "x-amz-tagging", "x-amz-tagging-directive",
+        "x-amz-website-redirect-location",
+    ]
+
+    private static func hasOneValue(_ name: String) -> Bool { singleValueHeaders.contains { ASCIICase.equal(name, $0) } }
 
     /// - Throws: `NotImplemented` naming the header; `InvalidArgument` for one that has a single value and stands there twice.
     package static func check(_ headers: HTTPHeaders, of operation: S3Operation = .putObject) throws(S3Error) {
@@ -81,22 +79,24 @@ package enum S3HeaderPolicy {
             if ASCIICase.equal(name, MinIOExtensions.archiveHeader) {
                 try MinIOExtensions.checkArchive(value: value, among: headers, of: operation)
             }
-            let name = name.lowercased()
-            switch name {
-            case "x-amz-write-offset-bytes": throw .notImplemented(header: name, value: value)
-            case "x-amz-bucket-object-lock-enabled" where Bool(value.lowercased()) == nil:
-                throw .invalidArgument("The value must be true or false.", name: name, value: value)
-            case _ where hasOneValue(name): if headers[name].count > 1 { throw .repeated(name) }
-            case _ where protectionPrefixes.contains(where: { name.hasPrefix($0) }) && !protectionHeaders.contains(name):
-                throw .notImplemented(header: name)
-            default: break
+            // Lowercasing costs more than all the comparisons, so ordinary headers avoid it.
+            var lowercased: String { name.lowercased() }
+            if ASCIICase.equal(name, "x-amz-write-offset-bytes") { throw .notImplemented(header: lowercased, value: value) }
+            if ASCIICase.equal(name, "x-amz-bucket-object-lock-enabled"), Bool(value.lowercased()) == nil {
+                throw .invalidArgument("The value must be true or false.", name: lowercased, value: value)
+            }
+            if hasOneValue(name), headers.count(where: { ASCIICase.equal($0.name, name) }) > 1 { throw .repeated(lowercased) }
+            if protectionPrefixes.contains(where: { ASCIICase.hasPrefix(name, $0) }),
+                !protectionHeaders.contains(where: { ASCIICase.equal(name, $0) })
+            {
+                throw .notImplemented(header: lowercased)
             }
         }
     }
 
     /// Any other header of these families, such as an event hold, asks for a protection that the object would not get.
     private static let protectionPrefixes = ["x-amz-object-lock-", EncryptionHeaders.algorithm]
-    private static let protectionHeaders: Set<String> = [
+    private static let protectionHeaders: [String] = [
         "x-amz-object-lock-mode", "x-amz-object-lock-retain-until-date", "x-amz-object-lock-legal-hold",
         EncryptionHeaders.algorithm, EncryptionHeaders.keyID, EncryptionHeaders.context, EncryptionHeaders.bucketKey,
         "\(EncryptionHeaders.customerPrefix)algorithm", "\(EncryptionHeaders.customerPrefix)key",

@@ -18,7 +18,7 @@ package enum S3Router {
             }
         }
         // S3 gains operations. A client that knows a newer one must not overwrite or delete the object by it.
-        if method == .PUT || method == .DELETE, target.query.items.contains(where: looksLikeSubresource) {
+        if target.query.items.contains(where: looksLikeSubresource), method == .PUT || method == .DELETE {
             return .notImplemented("UnknownSubresource")
         }
         // No row of the table, because other requests ignore a parameter of this name.
