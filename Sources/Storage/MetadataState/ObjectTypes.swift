@@ -297,26 +297,21 @@ package struct ObjectInfo: Hashable, Sendable {
     package var protection: ObjectProtection?
 
     package var isEncrypted: Bool { protection?.isEncrypted ?? false }
+}
 
+extension ObjectInfo {
     package init(
         versionID: ObjectVersionID, isLatest: Bool, etag: EntityTag, size: UInt64, lastModifiedMilliseconds: UInt64,
         attributes: StoredAttributes, checksum: ObjectChecksum?, owner: Owner, bucketVersioning: BucketVersioning,
         parts: [ObjectPart]
     ) {
-        self.versionID = versionID
-        self.isLatest = isLatest
-        self.etag = etag
-        self.size = size
-        self.lastModifiedMilliseconds = lastModifiedMilliseconds
-        self.attributes = attributes
-        self.checksum = checksum
-        self.owner = owner
-        self.bucketVersioning = bucketVersioning
-        self.parts = parts
+        self.init(
+            versionID: versionID, isLatest: isLatest, etag: etag, size: size,
+            lastModifiedMilliseconds: lastModifiedMilliseconds,
+            attributes: attributes, checksum: checksum, owner: owner, bucketVersioning: bucketVersioning, parts: parts,
+            protection: nil)
     }
-}
 
-extension ObjectInfo {
     /// One for each of `parts` if they are external, and otherwise none. - Parameter bytes: what a reader returns as its body.
     package func partDescriptions(in bytes: ByteBuffer?) throws(EngineError) -> [[UInt8]] {
         guard isExternal, !parts.isEmpty, let bytes else { return [] }

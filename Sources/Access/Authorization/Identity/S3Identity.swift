@@ -10,16 +10,16 @@ package struct S3Identity: Sendable, Hashable {
     package var isVersion2: Bool
     /// With a key or a session that the replicated state knows; nil: the root user of an account, or nobody.
     var recorded: RecordedCaller?
+}
 
+extension S3Identity {
     package init(accessKey: String, owner: Owner, isVersion2: Bool = false) {
-        self.accessKey = accessKey
-        self.owner = owner
-        self.isVersion2 = isVersion2
+        self.init(accessKey: accessKey, owner: owner, isVersion2: isVersion2, recorded: nil)
     }
 
-    package init(_ credential: S3Credential, isVersion2: Bool = false) {
-        self.init(accessKey: credential.accessKey, owner: credential.owner, isVersion2: isVersion2)
-        recorded = credential.recorded
+    package init(_ credential: borrowing S3Credential, isVersion2: Bool = false) {
+        self.init(
+            accessKey: credential.accessKey, owner: credential.owner, isVersion2: isVersion2, recorded: credential.recorded)
     }
 
     /// Who signs nothing. The canonical id is the one that S3 has for all of them.

@@ -104,6 +104,8 @@ package struct RequestOrigin: Sendable {
     package var contentHash = ContentHash.unsigned
 
     package var isForm: Bool { if case .form = proof { true } else { false } }
+}
 
-    package init(address: SocketAddress?, isSecure: Bool) { (self.address, self.isSecure) = (address, isSecure) }
+extension RequestOrigin {
+    package init(address: SocketAddress?, isSecure: Bool) { self.init(address: address, isSecure: isSecure, proof: .direct) }
 }

@@ -94,7 +94,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 return response
             }
         }
-        if request.method == .OPTIONS {
+        if case .OPTIONS = request.method {
             report.name = "Preflight"
             return .later { [self] in
                 await response(call) { () async throws(S3Error) in try await preflight(report.request) }
@@ -284,8 +284,10 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                     exchange.call.report.timing.answered(self.engine.answer)
                     promise.complete { [self] in
                         reply(in: exchange) { () throws(S3Error) in
-                            let read = try exchange.request.answering { () throws(EngineError) in try result.get() }
-                            return try answer(exchange.request, read)
+                            switch result {
+                            case .success(let read): return try answer(exchange.request, read)
+                            case .failure(let error): throw S3Error(error, for: exchange.request.facts)
+                            }
                         }
                     }
                 }

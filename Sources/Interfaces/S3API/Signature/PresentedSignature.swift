@@ -63,7 +63,9 @@ package struct PresentedSignature: Sendable {
     package var timestamp: S3Timestamp
     /// The timestamp as it goes into the string to sign.
     package var timestampText: String
+}
 
+extension PresentedSignature {
     /// - Returns: `nil` for an anonymous request.
     /// - Throws: `AuthorizationHeaderMalformed`, `AuthorizationQueryParametersError`, `InvalidArgument` (two mechanisms, an
     ///   unknown one), `InvalidRequest` (Signature Version 2), `NotImplemented` (Signature Version 4A), `AccessDenied` (no date).
@@ -89,11 +91,11 @@ package struct PresentedSignature: Sendable {
     // MARK: Authorization header
 
     private init(authorization: String, _ profile: SigningProfile, headers: borrowing AuthenticationHeaders) throws(S3Error) {
-        place = .header
-        scope = profile.scope
-        signedHeaders = profile.signedHeaders
-        signature = profile.signature(in: authorization)
-        (timestamp, timestampText) = try Self.timestamp(of: headers)
+        let (timestamp, text) = try Self.timestamp(of: headers)
+        self.init(
+            place: .header, scope: profile.scope, signedHeaders: profile.signedHeaders,
+            signature: profile.signature(in: authorization),
+            timestamp: timestamp, timestampText: text)
     }
 
     private init(authorization: String, headers: borrowing AuthenticationHeaders) throws(S3Error) {

@@ -40,12 +40,12 @@ extension PayloadHash {
 }
 
 /// What a chunk's signature is made with, once the request's own has been verified.
-package struct ChunkSigningContext: Sendable {
-    package var key: SigningKey
-    package var scope: SigningScope
-    package var timestamp: String
+package final class ChunkSigningContext: Sendable {
+    package let key: SigningKey
+    package let scope: SigningScope
+    package let timestamp: String
     /// Hexadecimal; what the first chunk's signature follows.
-    package var seedSignature: [UInt8]
+    package let seedSignature: [UInt8]
 
     package init(key: SigningKey, scope: SigningScope, timestamp: String, seedSignature: [UInt8]) {
         self.key = key

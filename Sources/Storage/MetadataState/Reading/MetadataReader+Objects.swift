@@ -23,15 +23,13 @@ package struct FoundVersion: Hashable, Sendable {
                 number: $0.number, size: $0.record.size, etag: $0.record.etag, checksum: $0.record.checksum,
                 crc64: $0.record.crc64)
         }
-        var info = ObjectInfo(
+        let isExternal = record.flags.contains(.isExternal)
+        return ObjectInfo(
             versionID: id, isLatest: isLatest, etag: record.etag, size: record.size,
             lastModifiedMilliseconds: record.modifiedMilliseconds, attributes: record.attributes, checksum: record.checksum,
-            owner: record.owner, bucketVersioning: versioning, parts: parts ?? [])
-        info.isExternal = record.flags.contains(.isExternal)
-        info.protection = record.protection
-        (info.wasLeased, info.descriptionHash) = (record.lease != 0, info.isExternal ? record.bodyHash : 0)
-        (info.revision, info.lease) = (revision, isLatest ? record.lease : 0)
-        return info
+            owner: record.owner, bucketVersioning: versioning, parts: parts ?? [], isExternal: isExternal,
+            wasLeased: record.lease != 0, descriptionHash: isExternal ? record.bodyHash : 0, revision: revision,
+            lease: isLatest ? record.lease : 0, protection: record.protection)
     }
 }
 
