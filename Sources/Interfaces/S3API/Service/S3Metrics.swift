@@ -33,10 +33,10 @@ package final class S3Metrics: Sendable {
 
     private let factory: any MetricsFactory
     private let handlers = Mutex<[Outcome: Handlers]>([:])
-    /// Those of GetObject, HeadObject and PutObject with status 200. Finding them in `handlers` costs a lock and a hash.
-    private let get = AtomicLazyReference<Handlers>()
-    private let head = AtomicLazyReference<Handlers>()
-    private let put = AtomicLazyReference<Handlers>()
+    /// Those of GetObject, HeadObject and PutObject with status 200. Finding them in `handlers` costs a hash.
+    private let get = Mutex<Handlers?>(nil)
+    private let head = Mutex<Handlers?>(nil)
+    private let put = Mutex<Handlers?>(nil)
 
     init(factory: any MetricsFactory) { self.factory = factory }
 
@@ -60,9 +60,11 @@ package final class S3Metrics: Sendable {
         }
     }
 
-    private func find(_ operation: S3Operation, keptIn place: borrowing AtomicLazyReference<Handlers>) -> Handlers {
-        if let kept = place.load() { return kept }
-        return place.storeIfNil(find(Outcome(operation: operation.name, status: 200, error: nil)))
+    private func find(_ operation: S3Operation, keptIn place: borrowing Mutex<Handlers?>) -> Handlers {
+        if let kept = place.withLock({ $0 }) { return kept }
+        let found = find(Outcome(operation: operation.name, status: 200, error: nil))
+        place.withLock { $0 = found }
+        return found
     }
 
     private func find(_ outcome: Outcome) -> Handlers {
