@@ -1,3 +1,4 @@
+import MetadataState
 package import NIOHTTP1
 import TextFormats
 
@@ -36,6 +37,13 @@ package final class SignedHeaderNames: Sendable {
             let other = text.span.extracting(ranges[sorted[middle]])
             var order = other.count - name.count
             var position = 0
+            // Skips what is equal, eight bytes at a time.
+            while order == 0, position + 8 <= name.count,
+                unsafe other.bytes.bigEndianUInt64(at: position)
+                    == ASCIICase.lower(word: name.bytes.bigEndianUInt64(at: position))
+            {
+                position += 8
+            }
             while order == 0, position < name.count {
                 order = Int(other[position]) - Int(ASCIICase.lower(name[position]))
                 position += 1

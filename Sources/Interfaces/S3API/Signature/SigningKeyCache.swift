@@ -38,8 +38,12 @@ package struct SigningKey: Sendable {
         // The library compares through generic collections, which takes as long as the hashes.
         let expected = [64 of UInt8] { $0.append(hexadecimal: sign(stringToSign)) }
         guard signature.count == expected.count else { return false }
-        var difference: UInt8 = 0
-        for index in expected.indices { difference |= expected[index] ^ ASCIICase.lower(signature[index]) }
+        let digits = expected.span
+        var difference: UInt64 = 0
+        for word in 0..<8 {
+            let given = unsafe signature.bytes.bigEndianUInt64(at: 8 * word)
+            difference |= unsafe digits.bytes.bigEndianUInt64(at: 8 * word) ^ ASCIICase.lower(word: given)
+        }
         return difference == 0
     }
 }
