@@ -1,15 +1,15 @@
-package import Crypto
+import Crypto
 import IAM
 import MetadataState
 import Synchronization
 import TextFormats
 
 /// A key for one access key, day and region: `HMAC(HMAC(HMAC(HMAC("AWS4" + secret, date), region), service), "aws4_request")`.
-package struct SigningKey: Sendable {
+package final class SigningKey: Sendable {
     /// The two hashes of HMAC (RFC 2104) behind their blocks of the key: to sign, copies go on. `HMAC` itself takes its input as any
     /// collection, which costs as much again as the hashes of a request.
-    private let inner: SHA256
-    private let outer: SHA256
+    private let inner: InlineSHA256
+    private let outer: InlineSHA256
 
     package init(secretKey: String, scope: SigningScope) {
         var key = SymmetricKey(data: Array("AWS4\(secretKey)".utf8))
@@ -18,25 +18,24 @@ package struct SigningKey: Sendable {
         }
         let bytes = unsafe key.withUnsafeBytes { unsafe Array($0) }
         let block = bytes + Array(repeating: 0, count: SHA256.blockByteCount - bytes.count)
-        var (inner, outer) = (SHA256(), SHA256())
-        inner.update(data: block.map { $0 ^ 0x36 })
-        outer.update(data: block.map { $0 ^ 0x5C })
-        (self.inner, self.outer) = (inner, outer)
+        inner = InlineSHA256(prefix: block.map { $0 ^ 0x36 })
+        outer = InlineSHA256(prefix: block.map { $0 ^ 0x5C })
     }
 
-    package func sign(_ stringToSign: [UInt8]) -> SHA256Digest {
-        var (inner, outer) = (inner, outer)
-        // The hashes use the pointers while they are called.
-        unsafe stringToSign.withUnsafeBytes { unsafe inner.update(bufferPointer: $0) }
-        unsafe inner.finalize().withUnsafeBytes { unsafe outer.update(bufferPointer: $0) }
-        return outer.finalize()
+    package func sign(_ stringToSign: [UInt8]) -> [UInt8] {
+        unsafe withUnsafeBytes(of: code(for: stringToSign)) { unsafe Array($0) }
+    }
+
+    private func code(for stringToSign: [UInt8]) -> InlineSHA256.Digest {
+        let hash = unsafe inner.digest(of: stringToSign.span.bytes)
+        return unsafe outer.digest(of: hash.span.bytes)
     }
 
     /// Compares in a time that does not depend on where the two differ.
     /// - Parameter signature: hexadecimal digits of either case.
     package func isValid(signature: Span<UInt8>, for stringToSign: [UInt8]) -> Bool {
         // The library compares through generic collections, which takes as long as the hashes.
-        let expected = [64 of UInt8] { $0.append(hexadecimal: sign(stringToSign)) }
+        let expected = [64 of UInt8] { $0.append(hexadecimal: code(for: stringToSign)) }
         guard signature.count == expected.count else { return false }
         let digits = expected.span
         var difference: UInt64 = 0
@@ -45,15 +44,6 @@ package struct SigningKey: Sendable {
             difference |= unsafe digits.bytes.bigEndianUInt64(at: 8 * word) ^ ASCIICase.lower(word: given)
         }
         return difference == 0
-    }
-}
-
-extension OutputSpan<UInt8> {
-    mutating func append(hexadecimal digest: SHA256Digest) {
-        // The span checks each read, and does not outlive the call.
-        unsafe digest.withUnsafeBytes { digest in
-            for word in 0..<4 { append(hexadecimal: unsafe digest.bytes.bigEndianUInt64(at: 8 * word)) }
-        }
     }
 }
 

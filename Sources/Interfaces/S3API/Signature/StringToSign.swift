@@ -9,10 +9,9 @@ package enum StringToSign {
     package static let emptyHashBytes = Hexadecimal.decode(emptyHash.utf8.span) ?? []
 
     package static func request(canonicalRequest: [UInt8], timestamp: String, scope: SigningScope) -> [UInt8] {
-        var hash = SHA256()
-        unsafe canonicalRequest.withUnsafeBytes { unsafe hash.update(bufferPointer: $0) }
+        let hash = unsafe InlineSHA256().digest(of: canonicalRequest.span.bytes)
         var text = head("AWS4-HMAC-SHA256", timestamp: timestamp, scope: scope)
-        text.append(addingCapacity: emptyHash.utf8.count) { $0.append(hexadecimal: hash.finalize()) }
+        text.append(addingCapacity: emptyHash.utf8.count) { $0.append(hexadecimal: hash) }
         return text
     }
 
