@@ -20,17 +20,20 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
-from arguments import scratch_directory
+from arguments import scratch_directory, some_of
 from clusters import Cluster  # noqa: E402
 from figures import BINARIES, load, say  # noqa: E402
+from full_settings import BUCKET, ConfiguredCluster  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
 TABLE = pathlib.Path(__file__).with_name("instructions.txt")
 PROFILE = ROOT / "Sources" / "Programs" / "rustfs-metadata" / "profile.yaml.gz"
 # The server before script/bolt has laid it out: its counts do not depend on the profile.
 LINKED = BINARIES / "rustfs-metadata"
-BUCKET = "bench"
 KEYS = 1500
+PLAIN_ROWS = ("get", "put", "apply", "list")
+FULL_ROWS = ("full-get", "full-put", "full-apply")
+FULL_KEYS = 300
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
 TICK = "4Raft0A4CoreV4tick"
 # ReplicatedStateMachine.apply(_:in:) and RocksDBStore.commit: what every node does for a write.
@@ -51,11 +54,11 @@ UNLISTED_MAX = 0.1
 class CountedCluster:
     """A cluster under callgrind, which starts to count once the bucket is filled."""
 
-    def __init__(self, directory, nodes=1):
+    def __init__(self, directory, nodes=1, make=Cluster):
         self.directory = pathlib.Path(directory) / "instructions"
         # Under callgrind the node is so slow that it would lose its leadership with the usual times.
         raft = {"election_timeout_ms": 10_000, "heartbeat_interval_ms": 1000}
-        self.cluster = Cluster(self.directory / "node", count=nodes, raft=raft)
+        self.cluster = make(self.directory / "node", count=nodes, raft=raft)
         self.cluster.binary = self.directory / "counted"
 
     def __enter__(self):
@@ -74,16 +77,26 @@ class CountedCluster:
         self.cluster.__enter__()
         self.ports = self.cluster.s3_ports
         self.port = self.ports[0]
-        self.client = S3Client(("127.0.0.1", self.port))
-        self.client.create_bucket(BUCKET)
-        load("put", self.port, keys=KEYS, size=256, seconds=600)
-        # Each switch makes callgrind translate all code again. The node misses ticks meanwhile, which would distort the idle samples.
-        self.control("--instr=on")
-        time.sleep(IDLE_SECONDS)
+        self.client = None
+        try:
+            self.fill()
+            # Each switch makes callgrind translate all code again. The node misses ticks meanwhile, which would distort the idle samples.
+            self.control("--instr=on")
+            time.sleep(IDLE_SECONDS)
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
+    def fill(self):
+        if not isinstance(self.cluster, ConfiguredCluster):
+            self.client = S3Client(("127.0.0.1", self.port))
+            self.client.create_bucket(BUCKET)
+            load("put", self.port, keys=KEYS, size=256, seconds=600)
+
     def __exit__(self, *_):
-        self.client.close()
+        if self.client:
+            self.client.close()
         self.cluster.__exit__()
         shutil.rmtree(self.directory, ignore_errors=True)
 

@@ -18,50 +18,70 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from arguments import scratch_directory
-from clusters import Cluster  # noqa: E402
-from figures import load  # noqa: E402
-from instructions import BUCKET, KEYS, LINKED, PROFILE, CountedCluster  # noqa: E402
-from s3_client import S3Client  # noqa: E402
+from cluster_rates import grpc_command  # noqa: E402
+from figures import BINARIES, CONNECTIONS, load, run_load  # noqa: E402
+from full_settings import BUCKET, ConfiguredCluster  # noqa: E402
+from instructions import LINKED, PROFILE, CountedCluster  # noqa: E402
 
 # Instructions that a function has in the mean request of a load, at least.
 COUNT_MIN = 0.5
 # BOLT finds its library for instrumented programs only by this path.
 TOOLS = pathlib.Path("/usr/lib/llvm-19/bin")
+BARE_BUCKET = f"{BUCKET}-bare"
 
 
-def as_sdk(ports, count):
+class MixedCluster(ConfiguredCluster):
+    """Only the first node has TLS for clients, so that one cluster runs the code for both the full settings and the plain ones."""
+
+    def start(self):
+        self.tls_members = range(1)
+        super().start()
+        self.add_bucket(BARE_BUCKET)
+        return self
+
+
+def as_sdk(cluster, count):
     """Writes, reads, lists and deletes objects as an SDK does, at every node; returns how many requests that were."""
-    for port in ports:
-        client = S3Client(("127.0.0.1", port))
-        for number in range(count):
-            path = f"/{BUCKET}/folder-{port}/file-{number}.txt"
-            client.request_as_sdk("PUT", path, body=bytes(number % 16 * 500 + 1))
-            client.request_as_sdk("GET", path)
-            client.request_as_sdk("GET", f"/{BUCKET}", f"delimiter=%2F&encoding-type=url&list-type=2&prefix=folder-{port}%2F")
-            client.request_as_sdk("DELETE", path)
-        client.close()
-    return 4 * count * len(ports)
+    for member in range(cluster.count):
+        with cluster.client(member, **cluster.keys) as client:
+            for number, bucket in zip(range(count), itertools.cycle((BUCKET, BARE_BUCKET))):
+                path = f"/{bucket}/folder-{member}/file-{number}.txt"
+                client.request_as_sdk("PUT", path, body=bytes(number % 16 * 500 + 1))
+                client.request_as_sdk("GET", path)
+                client.request_as_sdk("GET", f"/{bucket}", f"delimiter=%2F&encoding-type=url&list-type=2&prefix=folder-{member}%2F")
+                client.request_as_sdk("DELETE", path)
+    return 4 * count * cluster.count
 
 
-def loads(ports, scale):
-    """Each runs some requests, and returns how many."""
+def loads(cluster, scale):
+    """Each runs some requests, and returns how many. They reach every node, because any of them may lead."""
 
-    def generated(kind, **options):
-        return lambda: load(kind, *ports, seconds=600, warm_up=0, **options)["all_requests"]
+    def s3(kind, keys, **options):
+        options |= {"keys": keys, "seconds": 600, "warm_up": 0, "size": 256}
+        # Few connections, so that handshakes do not outweigh the requests.
+        full = load(kind, cluster.s3_ports[0], **{"connections": 16, **options}, **cluster.caller)
+        plain = load(kind, *cluster.s3_ports[1:], bucket=BARE_BUCKET, **options)
+        return full["all_requests"] + plain["all_requests"]
 
-    yield generated("put", keys=2000 * scale, prefix="many-", size=256)
-    yield generated("put", keys=200 * scale, prefix="lone-", size=256, connections=1)
-    yield generated("put", keys=KEYS, size=256)
-    yield generated("get", keys=KEYS, passes=scale)
-    yield generated("head", keys=KEYS, passes=1)
-    yield generated("list", keys=30, passes=scale, connections=4)
-    yield lambda: as_sdk(ports, 40 * scale)
+    def grpc(kind, keys, prefix="key-", seconds=600):
+        options = {"keys": keys, "seconds": seconds, "warm_up": 0, "bucket": BARE_BUCKET, "connections": 1}
+        sides = {"secure-": (cluster.grpc_ports[:1], cluster.caller), "plain-": (cluster.grpc_ports[1:], cluster.keys)}
+        return sum(
+            run_load(grpc_command("metadata", ports, kind, CONNECTIONS, prefix=side + prefix, **options, **caller))["all_requests"]
+            for side, (ports, caller) in sides.items())
+
+    yield lambda: s3("put", 600 * scale) + s3("put", 200)
+    yield lambda: s3("put", 50 * scale, prefix="lone-", connections=1)
+    yield lambda: s3("get", 600, passes=scale) + s3("head", 300, passes=1)
+    yield lambda: s3("list", 10, passes=scale, connections=4)
+    yield lambda: as_sdk(cluster, 20 * scale)
+    yield lambda: grpc("put", 250 * scale) + grpc("get", 250, seconds=0.5) + grpc("commit", 1 << 40, "ten-", seconds=0.5)
 
 
 def hot_functions(directory):
     hot = set()
-    with CountedCluster(directory, nodes=3) as cluster:
-        for run in loads(cluster.ports, 1):
+    with CountedCluster(directory, nodes=3, make=MixedCluster) as cluster:
+        for run in loads(cluster.cluster, 1):
             requests, functions, _ = cluster.count(run)
             counts = collections.Counter()
             for function, count in functions.items():
@@ -75,6 +95,12 @@ def rewritable(functions):
     """Without those that BOLT may misread.
 
     An async function jumps through a relative pointer, which BOLT takes for a table of jumps. BoringSSL has assembly written by hand."""
+    # BoringSSL's local symbols lack its prefix.
+    objects = [path for folder in BINARIES.glob("*BoringSSL.build") for path in folder.rglob("*.o")]
+    if not objects:
+        sys.exit(f"BoringSSL's object files are not in {BINARIES}.")
+    table = subprocess.check_output(["nm", "--defined-only", "--quiet", *objects], text=True)
+    functions = sorted(set(functions) - set(re.findall(r"^\w+ t (\S+)$", table, re.MULTILINE)))
     texts = subprocess.check_output(["swift-demangle", "--compact"], input="\n".join(functions), text=True).splitlines()
     return [function for function, text in zip(functions, texts, strict=True) if "async" not in text and "BoringSSL" not in text]
 
@@ -112,13 +138,10 @@ def profile(functions, work):
     bolt = [TOOLS / "llvm-bolt", work / LINKED.name, f"--funcs-file-no-regex={work / 'functions'}"]
     counting = ["--instrument", f"--instrumentation-file={work / 'counts'}", "--instrumentation-file-append-pid"]
     run_quietly(*bolt, *counting, "-o", work / "server")
-    cluster = Cluster(work / "nodes", count=3)
+    cluster = MixedCluster(work / "nodes", count=3)
     cluster.binary = work / "server"
     with cluster:
-        client = S3Client(("127.0.0.1", cluster.s3_ports[0]))
-        client.create_bucket(BUCKET)
-        client.close()
-        for run in loads(cluster.s3_ports, 20):
+        for run in loads(cluster, 20):
             run()
         # A node writes its counts when it exits.
         for member in range(cluster.count):
