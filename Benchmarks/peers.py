@@ -23,7 +23,7 @@ class Row(NamedTuple):
     kind: str
     size: int
     clients: int
-    # The lowest acceptable ratio to the fastest durable peer.
+    # The lowest acceptable ratio to the fastest durable peer, on a disk.
     target: float
 
 
@@ -31,7 +31,8 @@ ROWS = {
     "put-4k": Row("PUT 4 KiB", "put", 4096, 64, 10.9),
     "put-100k": Row("PUT 100 kB", "put", 100_000, 32, 2.5),
     "put-256k": Row("PUT 256 KiB", "put", 256 << 10, 32, 2),
-    "put-16m": Row("PUT 16 MiB", "put", 16 * MIB, 4, 0.7),
+    # The nodes share a disk, and three copies are twice the bytes of MinIO's erasure code. So a saturated disk allows 0.5.
+    "put-16m": Row("PUT 16 MiB", "put", 16 * MIB, 4, 0.45),
     "get-256k": Row("GET 256 KiB", "get", 256 << 10, 32, 2.1),
     "get-16m": Row("GET 16 MiB", "get", 16 * MIB, 4, 1.7),
 }
@@ -86,7 +87,7 @@ def measure(store: Ours | Peer, row: Row, seconds: float) -> Turn:
 
 def compare(row: Row, builds: dict[str, Path], directory: Path, options: argparse.Namespace, figures: Figures) -> bool:
     """Prints the table of one row, and returns whether every store served it without errors."""
-    title = f"{row.title}, {row.clients} clients"
+    title = f"{row.title}, {row.clients} clients{', in memory' if options.memory else ''}"
     say(f"== {title}")
     names = [*builds, *(name for name in options.stores if name in PEERS)]
     turns: dict[str, list[Turn]] = {name: [] for name in names}
@@ -96,7 +97,8 @@ def compare(row: Row, builds: dict[str, Path], directory: Path, options: argpars
             try:
                 with Ours(directory, builds[name]) if name in builds else PEERS[name](directory) as store:
                     turns[name].append(measure(store, row, options.seconds))
-                say(f"   round {number + 1}, {name}: {turns[name][-1].rate:.1f} requests/s")
+                turn = turns[name][-1]
+                say(f"   round {number + 1}, {name}: {turn.rate:.1f} requests/s, {turn.cpu_seconds_per_gigabyte:.1f} CPU s/GB")
             except RuntimeError as error:
                 say(f"   round {number + 1}, {name}: {error}")
                 errors[name] = str(error).splitlines()[0]
@@ -106,19 +108,23 @@ def compare(row: Row, builds: dict[str, Path], directory: Path, options: argpars
         name: statistics.median(ours.rate / theirs.rate for ours, theirs in zip(turns["here"], turns[name]))
         for name in turns if name != "here" and "here" in turns
     }
-    print(f"{title:<24}  requests/s    lowest   highest    p99 ms  CPU s/GB  client's   here/it  durability")
+    print(f"{title:<36}  requests/s    lowest   highest    p99 ms  CPU s/GB  client's   here/it  durability")
     for name, rounds in turns.items():
         rate, *costs = (statistics.median(column) for column in zip(*rounds))
         cells = "".join(f"{value:10,.1f}" for value in (rate, min(rounds).rate, max(rounds).rate, *costs))
         ratio = f"{ratios[name]:.2f}" if name in ratios else ""
-        print(f"  {name:<24}{cells}{ratio:>10}  {PEERS[name].durability if name in PEERS else Ours.durability}")
+        print(f"  {name:<36}{cells}{ratio:>10}  {PEERS[name].durability if name in PEERS else Ours.durability}")
     for name, text in errors.items():
-        print(f"  {name:<24}{'void':>10}  {text}")
+        print(f"  {name:<36}{'void':>10}  {text}")
     print(flush=True)
     rivals = [name for name in names if name in PEERS and PEERS[name].is_durable]
     if rivals and all(name in ratios for name in rivals):
         best = min(rivals, key=ratios.__getitem__)
-        figures.add(f"{title}, relative to {best}", ratios[best], "ratio", row.target, at_least=True)
+        figures.add(f"{title}, relative to {best}", ratios[best], "ratio", None if options.memory else row.target, at_least=True)
+    for name in ratios:
+        shares = [ours.cpu_seconds_per_gigabyte / theirs.cpu_seconds_per_gigabyte for ours, theirs in zip(turns["here"], turns[name])]
+        spread = f"ratio [{min(shares):.2f}, {max(shares):.2f}]"
+        figures.add(f"{title}, CPU time per gigabyte relative to {name}", statistics.median(shares), spread)
     return not errors
 
 
@@ -129,8 +135,14 @@ def main() -> int:
     parser.add_argument("--build", action="append", default=[], metavar="NAME=PATH")
     parser.add_argument("--rounds", type=amount, default=5)
     parser.add_argument("--seconds", type=positive, default=3)
-    parser.add_argument("--directory", type=Path, default=ROOT / ".build" / "bench")
+    place = parser.add_mutually_exclusive_group()
+    place.add_argument("--directory", type=Path, default=ROOT / ".build" / "bench")
+    place.add_argument("--memory", action="store_true")
     options = parser.parse_args()
+    if options.memory:
+        options.directory = Path("/dev/shm")
+        if not options.directory.is_dir() or shutil.disk_usage(options.directory).free < 4096 * MIB:
+            parser.error(f"--memory needs 4 GiB of free space in {options.directory}")
     builds = {"here": SERVER} if "here" in options.stores else {}
     for build in options.build:
         name, _, path = build.partition("=")
