@@ -194,7 +194,7 @@ package final class BodyExchange: @unchecked Sendable {
 
     /// Flushes after the work that is already queued on the loop, so that its frames share a write.
     func flushSoon() {
-        guard !isFlushQueued else { return }
+        guard !isFlushQueued, !isClosed else { return }
         isFlushQueued = true
         loop.execute { [self] in
             isFlushQueued = false
