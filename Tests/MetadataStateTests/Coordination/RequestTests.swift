@@ -46,6 +46,22 @@ import Testing
         #expect(try send([put], attempt: 2, to: &harness)[0].code == nil)
     }
 
+    @Test("The totals of many users do not depend on the batches, nor count what was rolled back")
+    func totals() throws {
+        let attempts = (0..<UInt64(60)).map { (id: UInt64) -> RequestAttempt in
+            RequestAttempt(IdempotencyToken(high: 1, low: id, parameters: 0), number: 1, account: "a", user: "\(id % 20)")
+        }
+        var payloads: [MetadataOperation.Payload] = attempts.map { .change(FenceRequest(attempt: $0).change) }
+        payloads[30] = .transaction([FenceRequest(attempt: attempts[30]).change, Sample.refused])
+        var (together, apart) = try (ApplyHarness(coordinating: .enabled), ApplyHarness(coordinating: .enabled))
+        _ = try together.commit(payloads)
+        for payload in payloads { _ = try apart.commit([payload]) }
+        #expect(together.machine.digest == apart.machine.digest)
+        try together.expectConsistent()
+        try together.make(ForgetRequests(requests: attempts).change, timestamp: 1 << 40)
+        #expect(try together.reader.requestUse(of: "a") == RequestUse())
+    }
+
     @Test("A record is forgotten when it expires, which is later after a retry", arguments: [false, true])
     func forgetting(isRetried: Bool) throws {
         var harness = try ApplyHarness(coordinating: .enabled)

@@ -12,10 +12,13 @@ package struct RequestUse: FieldRecord {
 
     package init(recent: UInt64, lasting: UInt64) { (self.recent, self.lasting) = (recent, lasting) }
 
+    /// The limit under an allowance of zero.
+    static var lowestLimit: RequestUse { RequestUse(recent: 2 << 30, lasting: 0) }
+
     /// What a user may have while the account's other users have nothing. A GiB sustains about 10,000 writes a second.
     package static func limit(under quota: QuotaRecord?) -> RequestUse {
         guard let allowance = quota?.allowance else { return RequestUse(recent: 64 << 30, lasting: 16 << 30) }
-        return RequestUse(recent: UInt64(clamping: UInt128(allowance) + (2 << 30)), lasting: allowance)
+        return RequestUse(recent: UInt64(clamping: UInt128(allowance) + UInt128(lowestLimit.recent)), lasting: allowance)
     }
 
     /// The other users count half. So each of them leaves room for the next, and all together stay below twice the limit.
@@ -37,8 +40,11 @@ extension RequestRecord {
     private static let smallReadByteCount = 1024
     private static let keyByteCount = 24
 
-    var use: RequestUse {
-        let size = UInt64(Self.keyByteCount + encode().count)
+    var use: RequestUse { use(byteCount: encode().count) }
+
+    /// - Parameter byteCount: the length of its encoding.
+    func use(byteCount: Int) -> RequestUse {
+        let size = UInt64(Self.keyByteCount + byteCount)
         var readByteCount = 0
         for case .read(let read?) in replies {
             readByteCount += read.versionKey.count + read.record.count + read.manifest.count + read.body.count
@@ -57,6 +63,21 @@ extension RequestRecord {
 extension KeySchema {
     package static let requestUsePrefix = Array("requests/".utf8)
 
-    package static func requestUse(of account: String) -> [UInt8] { requestUsePrefix + account.utf8 }
-    package static func requestUse(of account: String, user: String) -> [UInt8] { requestUse(of: "\(account)\0\(user)") }
+    package static func requestUse(of account: String) -> [UInt8] {
+        let prefix = requestUsePrefix
+        return [UInt8](byteCountMax: prefix.count + account.utf8.count) { key in
+            key.append(copying: prefix.span)
+            key.append(copying: account)
+        }
+    }
+
+    package static func requestUse(of account: String, user: String) -> [UInt8] {
+        let prefix = requestUsePrefix
+        return [UInt8](byteCountMax: prefix.count + account.utf8.count + 1 + user.utf8.count) { key in
+            key.append(copying: prefix.span)
+            key.append(copying: account)
+            key.append(0)
+            key.append(copying: user)
+        }
+    }
 }

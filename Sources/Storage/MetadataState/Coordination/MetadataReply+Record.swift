@@ -10,11 +10,13 @@ extension MetadataReply: FieldRecord {
         case .put(let put):
             bytes.append((put.etag.isLong ? Code.putWithLongTag : Code.put).rawValue)
             put.versionID.append(to: &bytes)
-            bytes.appendLittleEndian(put.etag.high)
-            bytes.appendLittleEndian(put.etag.low)
-            bytes.appendLittleEndian(put.etag.partCount)
-            bytes.appendLittleEndian(put.size)
-            bytes.appendLittleEndian(put.lastModifiedMilliseconds)
+            bytes.append(addingCapacity: 34) { room in
+                room.appendLittleEndian(put.etag.high)
+                room.appendLittleEndian(put.etag.low)
+                room.appendLittleEndian(put.etag.partCount)
+                room.appendLittleEndian(put.size)
+                room.appendLittleEndian(put.lastModifiedMilliseconds)
+            }
             bytes.appendOptional(put.checksum)
             bytes.append(put.bucketVersioning.rawValue)
             bytes.appendLittleEndian(put.revision)

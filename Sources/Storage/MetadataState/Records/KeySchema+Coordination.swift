@@ -39,7 +39,12 @@ extension KeySchema {
     }
 
     package static func request(_ token: IdempotencyToken) -> [UInt8] {
-        numbered(numbered(requestPrefix, token.high), token.low)
+        let prefix = requestPrefix
+        return [UInt8](byteCountMax: prefix.count + 16) { key in
+            key.append(copying: prefix.span)
+            key.appendBigEndian(token.high)
+            key.appendBigEndian(token.low)
+        }
     }
 
     /// The number in the last eight bytes.

@@ -5,12 +5,15 @@ import KeyValueStore
 /// Only successes are recorded. A client whose retry is refused must also know that its first attempt will not succeed later, so each
 /// retry begins with a `FenceRequest`.
 extension MetadataStateMachine {
-    func refusal(
+    mutating func refusal(
         of attempt: RequestAttempt, _ operation: MetadataOperation, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop)
         -> EngineError?
     {
-        if let record: RequestRecord = try writer.record(KeySchema.request(attempt.token)) {
+        let key = KeySchema.request(attempt.token)
+        newRequestKey = key
+        if let record: RequestRecord = try writer.record(key) {
+            newRequestKey = nil
             guard record.parameters == attempt.token.parameters else { return EngineError(.idempotencyMismatch) }
             guard record.replies.isEmpty, record.attempt <= attempt.number else { return EngineError(.repeatedRequest) }
         }
@@ -29,39 +32,44 @@ extension MetadataStateMachine {
     }
 
     /// No record is evicted, because its write could then take effect twice.
-    private func lackOfRoom(
+    private mutating func lackOfRoom(
         _ measure: (RequestUse) -> UInt64, for attempt: RequestAttempt, reserve: UInt64 = 0,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> EngineError? {
-        guard let account = attempt.account, let total: RequestUse = try writer.record(KeySchema.requestUse(of: account))
+        guard let account = attempt.account, let total = try requestTotals.read(KeySchema.requestUse(of: account), writer),
+            measure(total) >= measure(RequestUse.lowestLimit)
         else { return nil }
         let quota: QuotaRecord? = try writer.record(KeySchema.quota(ofAccount: account))
         let limit = min(measure(RequestUse.limit(under: quota)), UInt64.max - reserve) + reserve
         if measure(total) < limit { return nil }
-        let own: RequestUse = try writer.record(KeySchema.requestUse(of: account, user: attempt.user)) ?? RequestUse()
+        let own = try requestTotals.read(KeySchema.requestUse(of: account, user: attempt.user), writer) ?? RequestUse()
         if RequestUse.hasRoom(own: measure(own), total: measure(total), limit: limit) { return nil }
         return EngineError(.quotaExceeded, "the user's allowance for request ids is used up; wait, or have it raised")
     }
 
-    /// Changes a record together with the totals of its account and its user.
-    private func updateRequest(
-        _ attempt: RequestAttempt, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
-        _ change: (inout RequestRecord?) -> Void
+    /// Writes a record. Whoever paid for the old one pays for it.
+    private mutating func putRequest(
+        _ record: inout RequestRecord, of attempt: RequestAttempt, at key: [UInt8], replacing old: Stored<RequestRecord>?,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        var (before, after) = (RequestUse(), RequestUse())
-        var keys: [[UInt8]] = []
-        try writer.update(KeySchema.request(attempt.token)) { (record: inout RequestRecord?) in
-            let old = record?.account == nil ? nil : record
-            change(&record)
-            guard let account = old?.account ?? attempt.account else { return }
-            record?.account = account
-            record?.user = old?.user ?? attempt.user
-            if let old { before = old.use }
-            if let record { after = record.use }
-            keys = (record ?? old)?.useKeys ?? []
+        var before = RequestUse()
+        if let paid = old?.record, paid.account != nil {
+            (record.account, record.user, before) = (paid.account, paid.user, paid.use)
+        } else {
+            (record.account, record.user) = (attempt.account, attempt.user)
         }
-        for key in keys where before != after {
-            try writer.update(key) { (total: inout RequestUse?) in
+        let bytes = record.encode()
+        newRequestKey = nil
+        writer.put(bytes, for: key, in: KeySchema.system, replacing: old?.contribution)
+        try changeTotals(of: record, from: before, to: record.use(byteCount: bytes.count), &writer)
+    }
+
+    private mutating func changeTotals(
+        of record: RequestRecord, from before: RequestUse, to after: RequestUse,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        for key in record.useKeys {
+            try requestTotals.update(key, &writer) { (total: inout RequestUse?) in
                 var sum = total ?? RequestUse()
                 sum.recent &+= after.recent &- before.recent
                 sum.lasting &+= after.lasting &- before.lasting
@@ -70,7 +78,7 @@ extension MetadataStateMachine {
         }
     }
 
-    func remember(
+    mutating func remember(
         _ attempt: RequestAttempt, _ operation: MetadataOperation, _ outcome: MetadataOutcome,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
@@ -80,38 +88,44 @@ extension MetadataStateMachine {
         }
         // What only reads can be done again, and its replies may be large.
         if replies.allSatisfy({ if case .read = $0 { true } else { false } }) { return }
-        try updateRequest(attempt, &writer) { record in
-            record = RequestRecord(
-                expiresMilliseconds: max(
-                    record?.expiresMilliseconds ?? 0, operation.timestamp &+ RequestRecord.retentionMilliseconds),
-                parameters: attempt.token.parameters, attempt: attempt.number, replies: replies)
-        }
+        let key = newRequestKey ?? KeySchema.request(attempt.token)
+        var known: Stored<RequestRecord>?
+        if case nil = newRequestKey { known = try writer.read(key, in: KeySchema.system, RequestRecord.decode) }
+        var record = RequestRecord(
+            expiresMilliseconds: max(
+                known?.record.expiresMilliseconds ?? 0, operation.timestamp &+ RequestRecord.retentionMilliseconds),
+            parameters: attempt.token.parameters, attempt: attempt.number, replies: replies)
+        try putRequest(&record, of: attempt, at: key, replacing: known, &writer)
     }
 
-    func fenceRequest(
+    mutating func fenceRequest(
         _ attempt: RequestAttempt, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
         let (key, parameters) = (KeySchema.request(attempt.token), attempt.token.parameters)
-        let known: RequestRecord? = try writer.record(key)
+        let known = try writer.read(key, in: KeySchema.system, RequestRecord.decode)
         // A retry makes its record a lasting one.
-        if known?.use.lasting ?? 0 == 0 {
-            try refuse(lackOfRoom(\.lasting, for: attempt, reserve: RequestUse.retryReserveByteCount, writer))
+        if known?.record.use.lasting ?? 0 == 0 {
+            let lack = try lackOfRoom(\.lasting, for: attempt, reserve: RequestUse.retryReserveByteCount, writer)
+            try refuse(lack)
         }
-        var record = known ?? RequestRecord(expiresMilliseconds: 0, parameters: parameters)
+        var record = known?.record ?? RequestRecord(expiresMilliseconds: 0, parameters: parameters)
         guard record.parameters == parameters else { throw .refused(.idempotencyMismatch) }
         record.attempt = max(record.attempt, attempt.number)
         record.expiresMilliseconds = context.timestamp &+ RequestRecord.retriedRetentionMilliseconds
-        try updateRequest(attempt, &writer) { $0 = record }
+        try putRequest(&record, of: attempt, at: key, replacing: known, &writer)
         return .done
     }
 
-    func forgetRequests(
+    mutating func forgetRequests(
         _ request: ForgetRequests, _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> MetadataReply {
         for attempt in request.requests {
-            try updateRequest(attempt, &writer) { record in
-                if record?.expiresMilliseconds ?? 0 <= context.timestamp { record = nil }
-            }
+            let key = KeySchema.request(attempt.token)
+            guard let known = try writer.read(key, in: KeySchema.system, RequestRecord.decode),
+                known.record.expiresMilliseconds <= context.timestamp
+            else { continue }
+            writer.delete(key, in: KeySchema.system, removing: known.contribution)
+            try changeTotals(of: known.record, from: known.record.use, to: RequestUse(), &writer)
         }
         return .done
     }

@@ -30,6 +30,9 @@ package struct MetadataStateMachine {
     var quotas = BatchRecords<QuotaRecord>()
     /// Only for reading, so it is kept from batch to batch.
     var timeMark = BatchRecords<TimeMark>()
+    var requestTotals = BatchRecords<RequestUse>()
+    /// The key of the record that the operation in progress has found missing for its request id.
+    var newRequestKey: [UInt8]?
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
     /// A cache for checking `AccessGrounds`, whose records can be large.
@@ -222,6 +225,7 @@ package struct MetadataStateMachine {
                 replacing: entry.countersContribution)
         }
         quotas.flush(&writer)
+        requestTotals.flush(&writer)
         if let coordination, coordination != storedCoordination?.record {
             let contribution = writer.put(
                 coordination.encode(), for: KeySchema.coordination, in: KeySchema.system,
