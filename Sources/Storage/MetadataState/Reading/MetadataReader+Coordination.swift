@@ -49,6 +49,7 @@ extension MetadataReader {
 
     /// Oldest first, and about a megabyte at most. There are none until the census is complete, because a version that it has
     /// not reached may still refer to them.
+    @specialized(where Reader == RocksDBSnapshot)
     package func releasedBodies(
         of bucket: String, account: String, after id: UInt64, countMax: Int
     ) throws(MetadataReadError) -> (bodies: [ReleasedBody], queueLength: UInt64) {

@@ -23,11 +23,11 @@ extension KeySchema {
     }
 
     package static func external(_ description: [UInt8], of account: String) -> [UInt8] {
-        externalPrefix + hash(account, description)
+        hashed(externalPrefix, account, description)
     }
 
     package static func releaseQueue(of bucket: String, _ account: String) -> [UInt8] {
-        releaseQueuePrefix + hash(account, Array(bucket.utf8))
+        hashed(releaseQueuePrefix, account, Array(bucket.utf8))
     }
 
     package static func released(_ id: UInt64, in queue: [UInt8]) -> [UInt8] {
@@ -57,10 +57,19 @@ extension KeySchema {
         }
     }
 
-    private static func hash(_ account: String, _ name: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.appendField(account)
-        return Array(SHA256.hash(data: bytes + name).prefix(16))
+    private static func hashed(_ prefix: [UInt8], _ account: String, _ name: [UInt8]) -> [UInt8] {
+        let bytes = [UInt8](byteCountMax: 4 + account.utf8.count + name.count) { room in
+            room.appendLittleEndian(UInt32(account.utf8.count))
+            room.append(copying: account)
+            room.append(copying: name.span)
+        }
+        // A digest has 32 bytes.
+        return unsafe SHA256.hash(data: bytes).withUnsafeBytes { (digest: UnsafeRawBufferPointer) -> [UInt8] in
+            [UInt8](byteCountMax: prefix.count + 16) { key in
+                key.append(copying: prefix.span)
+                unsafe key.append(bytes: UnsafeRawBufferPointer(rebasing: digest[..<16]))
+            }
+        }
     }
 }
 

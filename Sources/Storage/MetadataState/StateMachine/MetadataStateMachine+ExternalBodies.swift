@@ -25,7 +25,7 @@ extension MetadataStateMachine {
     }
 
     /// After an external version and its content were written.
-    func referToBodies(
+    mutating func referToBodies(
         of key: [UInt8], _ flags: VersionFlags, account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         guard handedOverKey == nil, coordination?.hasCounted(key) == true else { return }
@@ -44,7 +44,9 @@ extension MetadataStateMachine {
         }
     }
 
-    func refer(to description: [UInt8], account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+    mutating func refer(
+        to description: [UInt8], account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    )
         throws(ApplyStop)
     {
         var releasedKey: [UInt8] = []
@@ -70,17 +72,27 @@ extension MetadataStateMachine {
             reference.count -= 1
         }
         if reference.count == 0, reference.releasedKey.isEmpty {
-            let (id, queueKey) = (nextRevision(context), KeySchema.releaseQueue(of: bucket.name, bucket.owner))
+            let (id, queueKey) = (nextRevision(context), keyOfQueue(of: bucket))
             let entry = ReleasedBody(
                 id: id, milliseconds: context.timestamp, key: key, size: body.size, description: body.description)
             reference.releasedKey = KeySchema.released(id, in: queueKey)
             writer.put(entry.encode(), for: reference.releasedKey, in: KeySchema.system, replacing: nil)
-            try writer.update(queueKey) { (queue: inout ReleaseQueue?) in
-                queue = ReleaseQueue(
-                    account: bucket.owner, bucket: bucket.name, count: (queue?.count ?? 0) + 1, firstID: queue?.firstID ?? id)
+            if try releaseQueues.read(queueKey, writer) == nil {
+                releaseQueues.flush(&writer)
+                let queue = ReleaseQueue(account: bucket.owner, bucket: bucket.name, count: 1, firstID: id)
+                writer.put(queue.encode(), for: queueKey, in: KeySchema.system, replacing: nil)
+            } else {
+                try releaseQueues.update(queueKey, &writer) { $0?.count += 1 }
             }
         }
         writer.put(reference.encode(), for: referenceKey, in: KeySchema.system, replacing: stored?.contribution)
+    }
+
+    private mutating func keyOfQueue(of bucket: BucketView) -> [UInt8] {
+        if let last = lastReleaseQueue, last.bucket === bucket { return last.key }
+        let key = KeySchema.releaseQueue(of: bucket.name, bucket.owner)
+        lastReleaseQueue = (bucket, key)
+        return key
     }
 
     mutating func acknowledgeReleased(
@@ -110,9 +122,12 @@ extension MetadataStateMachine {
         return .number(count)
     }
 
-    private func shorten(_ queueKey: [UInt8], by count: UInt64, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+    private mutating func shorten(
+        _ queueKey: [UInt8], by count: UInt64, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    )
         throws(ApplyStop)
     {
+        releaseQueues.flush(&writer)
         try writer.update(queueKey) { (queue: inout ReleaseQueue?) in
             queue?.count &-= count
             if queue?.count == 0 { queue = nil }

@@ -30,6 +30,10 @@ package struct MetadataStateMachine {
     var quotas = BatchRecords<QuotaRecord>()
     /// Only for reading, so it is kept from batch to batch.
     var timeMark = BatchRecords<TimeMark>()
+    /// Only their growth waits for the end of the batch. The transaction always shows which queues there are, as `Meter` needs.
+    var releaseQueues = BatchRecords<ReleaseQueue>()
+    /// Saves hashing the key of the same queue again.
+    var lastReleaseQueue: (bucket: BucketView, key: [UInt8])?
     var requestTotals = BatchRecords<RequestUse>()
     /// The key of the record that the operation in progress has found missing for its request id.
     var newRequestKey: [UInt8]?
@@ -225,6 +229,7 @@ package struct MetadataStateMachine {
                 replacing: entry.countersContribution)
         }
         quotas.flush(&writer)
+        releaseQueues.flush(&writer)
         requestTotals.flush(&writer)
         if let coordination, coordination != storedCoordination?.record {
             let contribution = writer.put(
