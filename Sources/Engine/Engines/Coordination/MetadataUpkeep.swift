@@ -1,4 +1,5 @@
 import KeyValueStore
+import Maintenance
 import MetadataState
 
 /// The leader's workers that finish what log entries have left for later. Each step handles one page.
@@ -110,21 +111,34 @@ package struct MetadataUpkeep: Sendable {
     }
 
     private var requestExpiry: Worker {
-        let schedule = WorkerSchedule(every: .milliseconds(RequestRecord.retentionMilliseconds / 2), on: .leader)
-        return Worker("request-expiry", schedule, unit: "requests", state: [UInt8]?.none) { next, context in
+        let schedule = WorkerSchedule(every: RequestSweep.period, on: .leader, retry: Duration.seconds(5)...RequestSweep.period)
+        let origin = engine.workers.clock.now
+        return Worker("request-expiry", schedule, unit: "requests", state: RequestSweep()) { sweep, context in
             guard engine.canStore(.coordination) else { return .idle }
-            let (key, passed) = (next.take() ?? KeySchema.requestPrefix, engine.time.earliest)
-            let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
-                try reader.metadata.expiredRequests(from: key, at: passed)
+            let start = origin.duration(to: context.clock.now)
+            let (count, next) = try await forgetRequests(from: sweep.key, pageCount: sweep.pageCount)
+            context.advance(by: count)
+            return .wait(sweep.advance(to: next, expiredCount: count, during: start...origin.duration(to: context.clock.now)))
+        } standBy: { sweep in
+            sweep = RequestSweep()
+        }
+    }
+
+    /// - Returns: how many records had expired, and the key to go on with.
+    private func forgetRequests(from start: [UInt8], pageCount: Int) async throws -> (Int, [UInt8]?) {
+        try await withThrowingDiscardingTaskGroup { (writes) async throws -> (Int, [UInt8]?) in
+            let passed = engine.time.earliest
+            var (count, next): (Int, [UInt8]?) = (0, start)
+            for _ in 0..<pageCount {
+                guard let key = next else { break }
+                let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
+                    try reader.metadata.expiredRequests(from: key, at: passed)
+                }
+                (count, next) = (count + found.requests.count, found.next)
+                if found.requests.isEmpty { continue }
+                writes.addTask { try await engine.writeUntilCancelled(ForgetRequests(requests: found.requests)) }
             }
-            if !found.requests.isEmpty { try await engine.writeUntilCancelled(ForgetRequests(requests: found.requests)) }
-            next = found.next
-            context.advance(by: found.requests.count)
-            if next == nil { return .idle }
-            // A third of a page has expired if the passes keep up. Otherwise they must not rest, since the writers do not.
-            return found.requests.count > 500 ? .again : .rest(times: 1)
-        } standBy: { next in
-            next = nil
+            return (count, next)
         }
     }
 }

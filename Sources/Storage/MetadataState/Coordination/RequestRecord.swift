@@ -71,6 +71,15 @@ package struct RequestRecord: FieldRecord {
         replies = try reader.readList(bytes)
         if reader.offset < bytes.byteCount { (account, user) = try (reader.readText(bytes), reader.readText(bytes)) }
     }
+
+    /// Leaves out the replies, the account and the user.
+    static func decodeHead(_ bytes: RawSpan) throws(RecordDamage) -> RequestRecord {
+        var reader = RecordReader("RequestRecord")
+        try reader.readLayoutVersion(1, bytes)
+        return try RequestRecord(
+            expiresMilliseconds: reader.readUInt64(bytes), parameters: reader.readUInt64(bytes),
+            attempt: reader.readUInt64(bytes))
+    }
 }
 
 /// What a `ReadObject` found, as it is stored. `SmallObject` decodes it.

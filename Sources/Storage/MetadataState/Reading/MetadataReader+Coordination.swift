@@ -89,7 +89,7 @@ extension MetadataReader {
         var byteCount = 0
         for _ in 0..<Self.pageCountMax where cursor.isValid && byteCount < 512 << 10 {
             byteCount += cursor.withValue { $0.byteCount }
-            let record = try cursor.decodeValue(RequestRecord.decode)
+            let record = try cursor.decodeValue(RequestRecord.decodeHead)
             if record.expiresMilliseconds <= milliseconds {
                 let key = cursor.copiedKey
                 let token = IdempotencyToken(
