@@ -30,8 +30,12 @@ extension MetadataService {
                 atHand: { request throws(S3Error) in
                     guard message.data.count < byteCountMaxAtOnce, !engine.readsThrough(request.bucket) else { return .later }
                     let (content, description) = (try PutContent(message), try description(of: message.object, request))
-                    guard case nil = description.protection else { return .later }
-                    let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: nil)
+                    var cipher: ObjectCipher?
+                    if let wanted = content.encryption(under: description) {
+                        guard let made = try objects.newCipherAtHand(wanted) else { return .later }
+                        cipher = made
+                    }
+                    let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
                     return .promised { complete in
                         engine.write(put, consistency: request.write) { result in
                             if case .success(let written) = result, written.isEventual { request.noteEventualWrite() }

@@ -44,6 +44,12 @@ struct PutContent: Sendable {
         body = .external(description: ByteBuffer(bytes: external.description_p), length: external.size)
         self.etag = etag
     }
+
+    /// The bytes of an external body are not ours to encrypt.
+    func encryption(under description: PutDescription) -> EncryptionRequest? {
+        if case .external = body { return nil }
+        return description.protection?.encryption
+    }
 }
 
 extension MetadataService {
@@ -89,9 +95,7 @@ extension MetadataService {
     /// What the call asks of the engine.
     func put(_ content: PutContent, as object: RPCObjectToPut, _ request: ClientRequest) async throws(S3Error) -> PutObject {
         let description = try description(of: object, request)
-        // The bytes of an external body are not ours to encrypt.
-        var wanted = description.protection?.encryption
-        if case .external = content.body { wanted = nil }
+        let wanted = content.encryption(under: description)
         return description.request(
             content.body, etag: content.etag, checksum: content.checksum, cipher: try await objects.newCipher(wanted))
     }
