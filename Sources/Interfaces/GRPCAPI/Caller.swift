@@ -110,7 +110,8 @@ extension MetadataService {
     /// RFC 7617. Neither of the two keys can have a colon in it that matters: the first one divides them.
     private static func basic(_ field: String) -> (accessKey: String, secretKey: [UInt8])? {
         let scheme = "basic "
-        guard ASCIICase.hasPrefix(field, scheme), let bytes = Base64.decode(Array(field.utf8.dropFirst(scheme.utf8.count))),
+        guard ASCIICase.hasPrefix(field, scheme),
+            let bytes = Base64.decode(Array(Array(field.utf8).dropFirst(scheme.utf8.count))),
             let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
         else { return nil }
         return (String(decoding: bytes[..<colon], as: UTF8.self), Array(bytes[(colon + 1)...]))
@@ -150,9 +151,13 @@ extension ClientRequest {
     /// The same with the preconditions of a write.
     func under(_ conditions: RPCConditions) throws(S3Error) -> ClientRequest {
         var request = self
-        (request.ifMatch, request.ifNoneMatch) = (try conditions.checkedTags(), conditions.ifAbsent ? ["*"] : [])
-        if conditions.revision != nil { request.ifRevision = conditions.ifRevision }
+        try request.setConditions(conditions)
         return request
+    }
+
+    mutating func setConditions(_ conditions: RPCConditions) throws(S3Error) {
+        (ifMatch, ifNoneMatch) = (try conditions.checkedTags(), conditions.ifAbsent ? ["*"] : [])
+        if conditions.revision != nil { ifRevision = conditions.ifRevision }
     }
 
     /// A call that asks for a weak level learns from its trailers which one it got.

@@ -105,21 +105,23 @@ extension ClientRequest {
     init(putting object: RPCObjectToPut, by caller: Caller, for operation: S3Operation = .putObject) throws(S3Error) {
         self.init(operation, by: caller, bucket: object.bucket, key: object.key)
         // Policies see no tags if the attributes are not valid. The operation then refuses them.
-        if object.hasAttributes, try !StoredAttributes(unchecked: object.attributes).tags.isEmpty {
+        if object.hasAttributes, !object.attributes.tags.isEmpty,
+            try !StoredAttributes(unchecked: object.attributes).tags.isEmpty
+        {
             objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
         }
         lease = object.lease
-        self = try under(object.conditions)
+        if object.hasConditions { try setConditions(object.conditions) }
     }
 
     init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
-        self = try under(message.conditions)
+        try setConditions(message.conditions)
     }
 
     init(tagging message: RPCSetObjectTagsRequest, by caller: Caller) throws(S3Error) {
         self.init(
             .putObjectTagging, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
-        self = try under(message.conditions)
+        try setConditions(message.conditions)
     }
 }

@@ -133,17 +133,26 @@ private struct RequestID {
         guard let bytes: [UInt8] = try? message.serializedBytes(options: options) else {
             throw .internalError(because: "a request cannot be encoded again")
         }
-        let id = Self.hash(Array("\(caller.identity.owner.canonicalID)\0\(caller.identity.actor)\0\(text)".utf8))
+        let account = caller.identity.owner.canonicalID
+        let id = Self.hash([account, caller.identity.actor], Array(text.utf8))
         // Each method has a message type of its own.
-        let parameters = Self.hash(Array(type(of: message).protoMessageName.utf8) + [0] + bytes)
+        let parameters = Self.hash([type(of: message).protoMessageName], bytes)
         return RequestAttempt(
             IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number,
-            account: isCharged ? caller.identity.owner.canonicalID : nil, user: isCharged ? caller.identity.leaseUser : "")
+            account: isCharged ? account : nil, user: isCharged ? caller.identity.leaseUser : "")
     }
 
-    private static func hash(_ bytes: [UInt8]) -> (high: UInt64, low: UInt64) {
+    /// Members of different releases must agree on it, since a retry may reach any of them.
+    private static func hash(_ names: [String], _ rest: [UInt8]) -> (high: UInt64, low: UInt64) {
+        let bytes = [UInt8](byteCountMax: names.reduce(rest.count) { $0 + $1.utf8.count + 1 }) { room in
+            for name in names {
+                room.append(copying: name)
+                room.append(0)
+            }
+            room.append(copying: rest.span)
+        }
         // A digest has 32 bytes.
-        unsafe SHA256.hash(data: bytes).withUnsafeBytes {
+        return unsafe SHA256.hash(data: bytes).withUnsafeBytes {
             unsafe (
                 $0.loadUnaligned(as: UInt64.self).bigEndian, $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self).bigEndian
             )

@@ -48,14 +48,17 @@ extension MetadataService {
         steps.reserveCapacity(message.operations.count)
         for (index, operation) in message.operations.enumerated() {
             place = index
-            var step = try Step(operation, by: caller)
-            if let right = access.rightAtHand(of: step.request) {
-                step.request.admit(right)
+            guard let operation = operation.operation else {
+                throw .invalid("the operation is empty, or unknown to this release")
+            }
+            var request = try operation.request(by: caller)
+            if let right = access.rightAtHand(of: request) {
+                request.admit(right)
             } else {
                 if Task.isCancelled { throw .clientLeft }
-                step.request = try await access.admitted(step.request)
+                request = try await access.admitted(request)
             }
-            steps.append(step)
+            steps.append(Step(operation, request))
         }
         place = nil
         let puts = steps.compactMap { if case .put(let put) = $0.operation { put } else { nil } }
@@ -66,7 +69,8 @@ extension MetadataService {
                 var steps = steps
                 for index in steps.indices {
                     place = index
-                    steps[index].request = try await access.decidedAgain(steps[index].request)
+                    let step = steps[index]
+                    steps[index] = Step(step.operation, try await access.decidedAgain(step.request))
                 }
                 return steps
             }
@@ -80,20 +84,23 @@ extension MetadataService {
         var changes: [MetadataChange] = []
         // Of each change: its operation, and whether it only checks what the right to that depends on.
         var origins: [(place: Int, isGuard: Bool)] = []
-        var written = Set<ObjectName>(minimumCapacity: steps.count)
+        changes.reserveCapacity(steps.count)
+        origins.reserveCapacity(steps.count)
+        // Few transactions need the names, so they are collected only up to the last step that did.
+        var (written, collectedCount) = (Set<ObjectName>(), 0)
         for (index, step) in steps.enumerated() {
             place = index
             if step.request.isCostlyToDecide { await peer.makeWay() }
-            let name = ObjectName(bucket: step.request.bucket, key: step.request.key)
             let looking = try await looking(for: step)
             if looking.request.right?.dependsOnObject == true, step.namesObject {
-                guard !written.contains(name) else {
+                for earlier in steps[collectedCount..<index] where earlier.changesObject { written.insert(earlier.name) }
+                collectedCount = index
+                guard !written.contains(step.name) else {
                     throw .accessDenied("Authorization depends on an object that this transaction has already changed.")
                 }
                 changes.append(.checkObject(try await check(looking)))
                 origins.append((index, true))
             }
-            if step.changesObject { written.insert(name) }
             if let check = try precedingCheck(of: step) {
                 changes.append(.checkObject(check))
                 origins.append((index, false))
@@ -157,9 +164,11 @@ extension MetadataService {
                 result.delete = RPCDeleteObjectResponse(deleted, appliedIndex: response.appliedIndex)
                 result.revision = deleted.revision
             case (.get?, .read(nil)?): result.get = RPCGetObjectResponse()
-            case (.get?, .read(let read?)?):
-                let step = made.steps.isEmpty ? try Step(operation, by: try await newestCaller(context)) : made.steps[index]
-                result.get = try await permitted(step.request) { request throws(S3Error) in try await object(read, request) }
+            case (.get(let get)?, .read(let read?)?):
+                let asked =
+                    made.steps.isEmpty
+                    ? try Step.Operation.get(get).request(by: try await newestCaller(context)) : made.steps[index].request
+                result.get = try await permitted(asked) { request throws(S3Error) in try await object(read, request) }
                 result.revision = result.get.object.revision
             default: throw .reusedRequestID
             }
@@ -236,10 +245,9 @@ extension MetadataService {
     /// The step with the request by which it looks at its object. New attributes keep the bytes, as a copy does: that is reading.
     private func looking(for step: Step) async throws(S3Error) -> Step {
         guard case .setAttributes = step.operation else { return step }
-        var step = step
-        (step.request.operation, step.request.right) = (.headObject, nil)
-        step.request = try await permitted(step.request) { $0 }
-        return step
+        var request = step.request
+        (request.operation, request.right) = (.headObject, nil)
+        return Step(step.operation, try await permitted(request) { $0 })
     }
 
     /// Checks that the object is unchanged since authorization.
@@ -293,19 +301,37 @@ private struct ObjectName: Hashable {
     var key: [UInt8]
 }
 
-/// An operation of a transaction, with the request by which it is decided.
-private struct Step: Sendable {
-    let operation: RPCOperation.OneOf_Operation
-    var request: ClientRequest
+/// An operation of a transaction, with the request by which it is decided. A class, because both are costly to copy.
+private final class Step: Sendable {
+    typealias Operation = RPCOperation.OneOf_Operation
 
-    init(_ message: RPCOperation, by caller: Caller) throws(S3Error) {
-        guard let operation = message.operation else { throw .invalid("the operation is empty, or unknown to this release") }
+    let operation: Operation
+    let request: ClientRequest
+
+    init(_ operation: Operation, _ request: ClientRequest) {
         self.operation = operation
+        self.request = request
+    }
+
+    var name: ObjectName { ObjectName(bucket: request.bucket, key: request.key) }
+
+    var namesObject: Bool { if case .checkEmpty = operation { false } else { true } }
+
+    var changesObject: Bool {
         switch operation {
-        case .put(let put): request = try ClientRequest(putting: put.object, by: caller)
-        case .delete(let delete): request = try ClientRequest(deleting: delete, by: caller)
-        case .setTags(let tagging): request = try ClientRequest(tagging: tagging, by: caller)
-        case .get(let get): request = ClientRequest(.getObject, by: caller, bucket: get.bucket, key: get.key)
+        case .check, .checkEmpty, .get: false
+        case .put, .delete, .setTags, .setAttributes: true
+        }
+    }
+}
+
+extension RPCOperation.OneOf_Operation {
+    fileprivate func request(by caller: Caller) throws(S3Error) -> ClientRequest {
+        switch self {
+        case .put(let put): return try ClientRequest(putting: put.object, by: caller)
+        case .delete(let delete): return try ClientRequest(deleting: delete, by: caller)
+        case .setTags(let tagging): return try ClientRequest(tagging: tagging, by: caller)
+        case .get(let get): return ClientRequest(.getObject, by: caller, bucket: get.bucket, key: get.key)
         case .setAttributes(let update):
             guard update.attributes.tags.isEmpty else {
                 throw .invalid("set_attributes does not change tags: use set_tags")
@@ -315,28 +341,20 @@ private struct Step: Sendable {
                 ($0.bucket, $0.key, $0.attributes) = (update.bucket, update.key, update.attributes)
                 $0.conditions.ifMatch = update.etag.isEmpty ? update.conditions.ifMatch : [update.etag]
             }
-            request = try ClientRequest(putting: object, by: caller)
+            return try ClientRequest(putting: object, by: caller)
         case .checkEmpty(let check):
             guard check.prefix.utf8.count <= ObjectKey.byteCountMax else {
                 throw .invalid("the prefix of check_empty can have at most \(ObjectKey.byteCountMax) bytes")
             }
-            request = ClientRequest(.listObjectsV2, by: caller, bucket: check.bucket, prefix: check.prefix)
+            return ClientRequest(.listObjectsV2, by: caller, bucket: check.bucket, prefix: check.prefix)
         case .check(let check):
             // Tags are told by another action than the rest.
-            request = try ClientRequest(
+            let request = try ClientRequest(
                 check.tags.isEmpty ? .headObject : .getObjectTagging, by: caller, bucket: check.bucket, key: check.key,
                 versionID: check.versionID
             ).under(check.conditions)
             guard check.tags.count <= RecordLimits.tagCountMax else { throw .invalid("the check has too many tags") }
-        }
-    }
-
-    var namesObject: Bool { if case .checkEmpty = operation { false } else { true } }
-
-    var changesObject: Bool {
-        switch operation {
-        case .check, .checkEmpty, .get: false
-        case .put, .delete, .setTags, .setAttributes: true
+            return request
         }
     }
 }
