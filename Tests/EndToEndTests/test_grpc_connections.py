@@ -48,7 +48,7 @@ class Connection(contextlib.AbstractContextManager):
     def open(self, stream, method, flags=END_STREAM, **request):
         fields = [(":method", "POST"), (":scheme", "http"), (":path", f"/rustfs.metadata.v1.Metadata/{method}")]
         fields += [("content-type", "application/grpc"), *self.metadata]
-        head = "".join(f"\0{chr(len(name))}{name}{chr(len(value))}{value}" for name, value in fields).encode()
+        head = "".join(f"\0{chr(len(name.encode()))}{name}{chr(len(value))}{value}" for name, value in fields).encode()
         message = encoded(getattr(messages, f"{method}Request")(**request))
         self.send(frame(HEADERS, END_HEADERS, stream, head) + frame(DATA, flags, stream, message))
 
@@ -88,6 +88,19 @@ def uploading(server, s3, bucket):
     with Connection(server) as connection:
         connection.open(UPLOAD, "UploadObject", 0, object={"bucket": bucket, "key": "new"})
         yield connection
+
+
+@pytest.mark.parametrize("field", [
+    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("é", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B")], ids=ascii)
+def test_a_malformed_field_fails_only_its_own_call(server, field):
+    with Connection(server) as connection:
+        connection.metadata.insert(0, field)
+        connection.open(1, "GetFeatures")
+        # `:status: 400` is entry 12 of HPACK's static table.
+        assert connection.expect(HEADERS, END_HEADERS | END_STREAM, 1)[0] == 0x80 | 12
+        connection.metadata[0] = ("a-b_c.1", "b\t C")
+        connection.open(3, "GetFeatures")
+        assert connection.response(3)
 
 
 def test_an_upload_ends_while_a_download_fills_the_socket(uploading, s3, bucket):
