@@ -319,21 +319,18 @@ def test_a_secret_in_an_endpoint_is_not_echoed(endpoint):
     assert "hidden" not in str(refused.value)
 
 
-def test_a_promoted_endpoint_wins_over_the_old_site_but_a_reused_address_does_not(scripted):
+def test_a_given_endpoint_wins_over_learned_ones_even_if_it_was_never_named(scripted):
     standby, old = nodes = [scripted(), scripted()]
     for node in nodes:
-        node.belong("old", nodes)
-    with connect(standby) as client:
+        node.belong("old", [old])
+    with connect(standby, discover=True) as client:
         wait_until(lambda: client.get_bucket("b") and len(client.endpoints) == 2, 60, "the old site is learned")
         standby.is_down = True
         surveys = old.calls.count("GetFeatures")
         wait_until(lambda: client.get_bucket("b") and old.calls.count("GetFeatures") > surveys + 3, 60, "surveys at the old site")
         client.get_bucket("b")
-        stranger = m.Member(node_id=1, endpoint=standby.grpc_address)
-        standby.answers["GetFeatures"] = [m.GetFeaturesResponse(cluster_id="theirs", node_id=1, members=[stranger])]
-        standby.is_down = False
-        wait_until(lambda: client.endpoints == [old.grpc_address], 60, "the stranger is dropped")
         standby.belong("new", [standby])
+        standby.is_down = False
         wait_until(lambda: client.endpoints == [standby.grpc_address], 60, "the promotion is followed")
 
 

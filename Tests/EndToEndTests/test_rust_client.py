@@ -14,6 +14,7 @@ import pytest
 from support.certificates import Certificate
 from support.cluster import Cluster
 from support.server import ROOT, USERS, Server, write_configuration
+from test_sites import promote_when_possible
 
 CRATE = ROOT / "clients" / "rust"
 # The error of Debian 12's cargo-web 1.96.
@@ -38,6 +39,7 @@ class Driver:
     def __init__(self, directory, cleanup):
         self.directory, self.cleanup = directory, cleanup
         self.single, self.three = self._start("single"), None
+        self.is_split = False
 
     def _start(self, name, extra=""):
         server = Server(self.directory / name, write_configuration(self.directory / f"{name}.yaml", extra))
@@ -79,8 +81,8 @@ class Driver:
 
     def cluster(self):
         """Undoes the faults of earlier tests. The leader comes first."""
-        if self.three is None:
-            self.three = Cluster(self.directory / "cluster", proxied=True)
+        if self.three is None or self.is_split:
+            self.three, self.is_split = Cluster(self.directory / f"cluster-{os.urandom(4).hex()}", proxied=True), False
             self.cleanup.callback(self.three.close)
             self.three.start()
         self.three.proxy.apply()
@@ -96,6 +98,10 @@ class Driver:
 
     def kill(self, endpoint):
         self._node(endpoint).kill()
+
+    def promote(self, endpoint):
+        node, self.is_split = self._node(endpoint), True
+        promote_when_possible(node, str(node.number))
 
     def freeze(self, endpoint):
         process = self._node(endpoint).process

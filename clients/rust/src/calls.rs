@@ -11,6 +11,7 @@ use prost::Message;
 use tokio::time::{sleep_until, timeout_at, Instant};
 
 use crate::body::Upload;
+use crate::cluster::Stay;
 use crate::nodes::Feature;
 use crate::transport::{Call, Channel, Received};
 use crate::{Client, Credentials, Error, ErrorKind, Result};
@@ -60,6 +61,7 @@ pub(crate) struct Response {
     pub sent: Instant,
     /// The consistency level, if the node has named it.
     pub level: Option<String>,
+    pub stay: Stay,
     messages: Vec<Bytes>,
     call: Box<dyn Call>,
 }
@@ -81,7 +83,7 @@ impl Response {
             Err(error) => error,
         };
         let error = error.without_effect();
-        if error.kind() == ErrorKind::Unavailable {
+        if error.kind() == ErrorKind::Unavailable && !self.stay.is_over() {
             client.nodes().leave(&self.endpoint);
         }
         Err(error)
@@ -89,6 +91,7 @@ impl Response {
 
     pub async fn receive(&mut self, deadline: Instant) -> Result<Option<Bytes>> {
         match within(deadline, &self.endpoint, self.call.receive()).await? {
+            _ if self.stay.is_over() => Err(Error::new(ErrorKind::OutcomeUnknown, "the client has moved to another cluster")),
             Received::Message(message) => Ok(Some(message)),
             Received::End(mut trailers) => {
                 self.level = trailers.remove("x-rustfs-consistency");
@@ -112,8 +115,11 @@ impl Client {
         let mut attempts = Attempts { client: self, deadline: Instant::now() + self.timeout, id: String::new(), number: 0 };
         let credentials = attempts.credentials().await?;
         let channel = within(attempts.deadline, endpoint, self.shared.transport.channel(endpoint)).await?;
-        let features = attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await?.first()?;
-        self.nodes().follow_promotion(endpoint, features)
+        let result = attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await;
+        if let Some(other) = result.as_ref().err().and_then(Error::other_cluster) {
+            self.nodes().follow(endpoint, other);
+        }
+        Ok(())
     }
 
     pub(crate) async fn call(&self, mut request: Request) -> Result<Response> {
@@ -187,27 +193,39 @@ impl Attempts<'_> {
     }
 
     async fn at_current_node(&mut self, request: &mut Request, credentials: &Credentials) -> Result<Response> {
-        let client = self.client;
-        let endpoint = client.nodes().current();
-        let mut visit = Visit { client, endpoint: &endpoint, was_served: false };
-        let channel = within(self.deadline, &endpoint, client.shared.transport.channel(&endpoint)).await.map_err(Error::without_effect)?;
-        let is_member = client.nodes().is_member(&endpoint, channel.is_checked().load(Relaxed));
+        let endpoint = self.client.nodes().current();
+        let mut visit = Visit { client: self.client, endpoint: &endpoint, was_served: false };
+        let result = self.at_node(&mut visit, request, credentials).await;
+        let mut nodes = self.client.nodes();
+        if visit.was_served {
+            nodes.cluster.note_answer();
+        } else if let Some(other) = result.as_ref().err().and_then(Error::other_cluster).filter(|_| nodes.is_configured(&endpoint)) {
+            nodes.cluster.note_refusal(other, Instant::now());
+            visit.was_served = nodes.follow(&endpoint, other);
+        }
+        result
+    }
+
+    async fn at_node(&mut self, visit: &mut Visit<'_>, request: &mut Request, credentials: &Credentials) -> Result<Response> {
+        let (client, endpoint) = (self.client, visit.endpoint);
+        let channel = within(self.deadline, endpoint, client.shared.transport.channel(endpoint)).await.map_err(Error::without_effect)?;
+        let is_member = client.nodes().is_member(endpoint, channel.is_checked().load(Relaxed));
         let needs = request.needs;
         let missing = || needs.filter(|&feature| !client.nodes().has(feature));
         if !is_member || missing().is_some() {
-            let features = match Box::pin(self.exchange(&endpoint, &channel, &mut Request::features(), credentials)).await {
+            let features = match Box::pin(self.exchange(endpoint, &channel, &mut Request::features(), credentials)).await {
                 Ok(response) => response.first()?,
                 Err(error) if !is_member => return Err(error.with_kind(ErrorKind::Unavailable)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => Default::default(),
                 Err(error) => return Err(error),
             };
-            client.nodes().learn(&endpoint, features)?;
+            client.nodes().learn(endpoint, features)?;
             channel.is_checked().store(true, Relaxed);
             if let Some(feature) = missing() {
                 return Err(feature.missing());
             }
         }
-        let result = self.exchange(&endpoint, &channel, request, credentials).await;
+        let result = self.exchange(endpoint, &channel, request, credentials).await;
         visit.was_served = !matches!(result.as_ref().map_err(Error::kind), Err(ErrorKind::Unavailable | ErrorKind::OutcomeUnknown));
         result
     }
@@ -250,14 +268,21 @@ impl Attempts<'_> {
         credentials: &Credentials,
     ) -> Result<Response> {
         let (sent, number) = (Instant::now(), (self.number > 0).then(|| self.number.to_string()));
+        let (cluster_id, stay) = {
+            let nodes = self.client.nodes();
+            (nodes.cluster.id.clone(), nodes.cluster.stay())
+        };
         let mut headers = credentials.headers();
+        if !cluster_id.is_empty() {
+            headers.push(("x-rustfs-cluster-id", &cluster_id));
+        }
         if request.mode == Mode::Write {
             headers.push(("x-rustfs-request-id", &self.id));
             headers.extend(number.as_deref().map(|number| ("x-rustfs-attempt", number)));
         }
         let path = ["/rustfs.metadata.v1.Metadata/", request.method].concat();
         let call = within(self.deadline, endpoint, channel.clone().open(&path, &headers)).await?;
-        Ok(Response { endpoint: endpoint.clone(), sent, level: None, messages: Vec::new(), call })
+        Ok(Response { endpoint: endpoint.clone(), sent, level: None, stay, messages: Vec::new(), call })
     }
 
     /// Returns whether the end of the body may have reached the node.
@@ -279,7 +304,7 @@ impl Attempts<'_> {
 /// otherwise stay at a frozen node for ever.
 struct Visit<'a> {
     client: &'a Client,
-    endpoint: &'a str,
+    endpoint: &'a Arc<str>,
     was_served: bool,
 }
 

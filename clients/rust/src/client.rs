@@ -3,6 +3,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use crate::calls::{Mode, Request};
+use crate::cluster::Cluster;
 use crate::nodes::Nodes;
 use crate::task::Task;
 use crate::transport::{Http2, Transport};
@@ -102,7 +103,7 @@ impl Client {
 
     async fn follow_promotions(shared: Weak<Shared>) {
         loop {
-            tokio::time::sleep(Duration::from_secs(2)).await;
+            tokio::time::sleep(Duration::from_secs(1)).await;
             let Some(shared) = shared.upgrade() else { return };
             let client = Self { timeout: shared.failover_timeout, shared };
             let endpoints = client.nodes().abandoned();
@@ -189,7 +190,7 @@ impl Builder {
             Network::Tls(authorities) => (Box::new(Http2::new(failover_timeout).with_tls(authorities.as_deref())?), true),
             Network::Custom(transport, uses_tls) => (transport, uses_tls),
         };
-        let nodes = Mutex::new(Nodes::new(endpoints, learns_members, uses_tls)?);
+        let nodes = Mutex::new(Nodes::new(endpoints, learns_members, uses_tls, Cluster::new(failover_timeout))?);
         Ok(Client { shared: Arc::new(Shared { transport, credentials, failover_timeout, nodes, member_task: OnceLock::new() }), timeout })
     }
 }

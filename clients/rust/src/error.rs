@@ -75,6 +75,11 @@ impl Error {
         self.info.metadata.get("revision")?.parse().ok()
     }
 
+    /// The node's cluster, if the call named another one. It is empty for a single node.
+    pub(crate) fn other_cluster(&self) -> Option<&str> {
+        (self.code() == "WrongCluster").then(|| self.info.metadata.get("cluster_id").map_or("", String::as_str))
+    }
+
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
         Self::new(ErrorKind::InvalidRequest, message)
     }

@@ -5,6 +5,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout_at, Instant};
 
 use crate::calls::{Mode, Request};
+use crate::cluster::Stay;
 use crate::task::Task;
 use crate::{proto, Client, Error, ErrorKind, Result};
 
@@ -25,6 +26,8 @@ pub struct Lease {
     client: Client,
     id: LeaseId,
     held_until: watch::Receiver<Instant>,
+    /// Even if the next cluster has the lease, it may lack the objects that were attached to it.
+    stay: Stay,
     _renewal: Task,
 }
 
@@ -33,7 +36,9 @@ impl Client {
     pub async fn grant_lease(&self, ttl: Duration) -> Result<Lease> {
         let began = Instant::now();
         let message = proto::GrantLeaseRequest { ttl_ms: ttl.as_millis().try_into().unwrap_or(u64::MAX) };
-        let granted: proto::GrantLeaseResponse = self.call(Request::new("GrantLease", Mode::Write, &message)).await?.first()?;
+        let response = self.call(Request::new("GrantLease", Mode::Write, &message)).await?;
+        let (granted, stay) = (response.first::<proto::GrantLeaseResponse>()?, response.stay.clone());
+        drop(response);
         let id = LeaseId::decode(granted.lease).ok_or_else(|| Error::new(ErrorKind::Other, "the granted lease has no id"))?;
         let ttl = Duration::from_millis(granted.ttl_ms);
         let mut until = expiry(began, ttl);
@@ -44,8 +49,8 @@ impl Client {
         }
         let (sender, held_until) = watch::channel(until);
         // A node that holds up one keep-alive must leave time to try another.
-        let _renewal = Task::spawn(renew(self.with_timeout(ttl / 3), id, ttl, sender));
-        Ok(Lease { client: self.clone(), id, held_until, _renewal })
+        let _renewal = Task::spawn(renew(self.with_timeout(ttl / 3), id, ttl, sender, stay.clone()));
+        Ok(Lease { client: self.clone(), id, held_until, stay, _renewal })
     }
 
     /// Returns how long the lease is now certain to last, or `None` if it has ended.
@@ -61,9 +66,10 @@ impl Lease {
         self.id
     }
 
-    /// Whether the lease has been renewed in time. Once false, it stays false. A revocation shows at the next renewal.
+    /// Whether the lease has been renewed in time, and the client still uses its cluster. Once false, it stays false.
+    /// A revocation shows at the next renewal.
     pub fn is_held(&self) -> bool {
-        *self.held_until.borrow() > Instant::now()
+        !self.stay.is_over() && *self.held_until.borrow() > Instant::now()
     }
 
     /// Waits until the lease is no longer held.
@@ -73,6 +79,7 @@ impl Lease {
             let until = *held_until.borrow();
             tokio::select! {
                 () = sleep_until(until) => {}
+                () = self.stay.over() => {}
                 Ok(()) = held_until.changed() => {}
             }
         }
@@ -80,6 +87,10 @@ impl Lease {
 
     /// Ends the lease now, and deletes its objects. It succeeds if the lease has ended already.
     pub async fn revoke(self) -> Result<()> {
+        // In another cluster, the id may be that of somebody else's lease.
+        if self.stay.is_over() {
+            return Ok(());
+        }
         match self.client.call(Request::new("RevokeLease", Mode::Write, &proto::RevokeLeaseRequest { lease: self.id.0.get() })).await {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
             _ => Ok(()),
@@ -92,11 +103,11 @@ fn expiry(sent: Instant, ttl: Duration) -> Instant {
     sent + (ttl - ttl / 100)
 }
 
-async fn renew(client: Client, id: LeaseId, ttl: Duration, held_until: watch::Sender<Instant>) {
+async fn renew(client: Client, id: LeaseId, ttl: Duration, held_until: watch::Sender<Instant>, stay: Stay) {
     loop {
         let until = *held_until.borrow();
         sleep(until.saturating_duration_since(Instant::now()).saturating_sub(ttl * 2 / 3)).await;
-        if Instant::now() >= until {
+        if Instant::now() >= until || stay.is_over() {
             return;
         }
         let began = Instant::now();

@@ -3,6 +3,7 @@
 mod body;
 mod calls;
 mod client;
+mod cluster;
 mod credentials;
 mod engine;
 mod error;

@@ -1,9 +1,9 @@
 //! What the client knows about the cluster, and which node it uses. Nothing here does I/O.
 
-use std::collections::HashSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::cluster::Cluster;
 use crate::{proto, Error, ErrorKind, Result};
 
 /// Something that earlier releases refuse or silently ignore.
@@ -32,8 +32,7 @@ pub(crate) struct Nodes {
     /// The current node has named our cluster since the client moved to it.
     is_confirmed: bool,
     features: proto::GetFeaturesResponse,
-    /// The id and endpoint of every member that our cluster has named. A promoted node keeps both.
-    seen: HashSet<(u64, String)>,
+    pub cluster: Cluster,
     learns_members: Option<bool>,
     /// A configured endpoint is a member's own loopback address, rather than that of a tunnel or a proxy.
     is_cluster_local: bool,
@@ -41,7 +40,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    pub fn new(endpoints: Vec<String>, learns_members: Option<bool>, uses_tls: bool) -> Result<Self> {
+    pub fn new(endpoints: Vec<String>, learns_members: Option<bool>, uses_tls: bool, cluster: Cluster) -> Result<Self> {
         if endpoints.is_empty() {
             return Err(Error::invalid("at least one endpoint is required"));
         }
@@ -55,7 +54,7 @@ impl Nodes {
             current: 0,
             is_confirmed: false,
             features: Default::default(),
-            seen: HashSet::new(),
+            cluster,
             learns_members,
             is_cluster_local: false,
             uses_tls,
@@ -74,10 +73,14 @@ impl Nodes {
         self.endpoints[self.current].clone()
     }
 
-    /// Whether the node is known to belong to the cluster. A learned address may have been reused since the previous connection.
-    pub fn is_member(&self, endpoint: &Arc<str>, is_connection_checked: bool) -> bool {
+    pub fn is_configured(&self, endpoint: &Arc<str>) -> bool {
         self.endpoints[..self.configured_count].contains(endpoint)
-            || is_connection_checked && self.is_confirmed && self.endpoints[self.current] == *endpoint
+    }
+
+    /// Whether the node is known to belong to the cluster. A learned address may have been reused since the previous connection,
+    /// even by an earlier release, which ignores the cluster that a call names.
+    pub fn is_member(&self, endpoint: &Arc<str>, is_connection_checked: bool) -> bool {
+        self.is_configured(endpoint) || is_connection_checked && self.is_confirmed && self.endpoints[self.current] == *endpoint
     }
 
     /// Moves on, unless another call has done so already.
@@ -92,15 +95,17 @@ impl Nodes {
         (feature.is_in)(&self.features)
     }
 
-    /// Takes in a node's answer to `GetFeatures`. Only a configured node can say which cluster is ours.
+    /// Takes in a node's answer to `GetFeatures`.
     pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
-        let is_ours = !features.cluster_id.is_empty() && features.cluster_id == self.features.cluster_id;
-        if !is_ours && !self.endpoints[..self.configured_count].contains(source) {
+        // An earlier release names no cluster.
+        let names_cluster = !features.cluster_id.is_empty();
+        let is_ours = names_cluster && (*features.cluster_id == *self.cluster.id || self.follow(source, &features.cluster_id));
+        if !is_ours && (names_cluster || !self.is_configured(source)) {
             self.leave(source);
             return Err(Error::new(ErrorKind::Unavailable, format!("{source} belongs to another cluster")));
         }
         let current = self.endpoints[self.current].clone();
-        self.is_confirmed = current == *source || self.is_confirmed && features.cluster_id == self.features.cluster_id;
+        self.is_confirmed = current == *source || self.is_confirmed && is_ours;
         let mut former = self.endpoints.split_off(self.configured_count);
         let is_named = |given: &str| features.members.iter().any(|member| member.endpoint == given);
         self.is_cluster_local |= self.endpoints.iter().any(|given| is_loopback(given) && is_named(given));
@@ -121,10 +126,6 @@ impl Nodes {
         if self.endpoints.get(self.current) != Some(&current) {
             self.current = self.endpoints.iter().position(|endpoint| *endpoint == current).unwrap_or(0);
         }
-        if features.cluster_id != self.features.cluster_id {
-            self.seen.clear();
-        }
-        self.seen.extend(features.members.iter().map(|member| (member.node_id, member.endpoint.clone())));
         self.features = features;
         Ok(())
     }
@@ -134,15 +135,15 @@ impl Nodes {
         self.endpoints[..if self.current < self.configured_count { 0 } else { self.configured_count }].to_vec()
     }
 
-    /// Returns to a configured node if its answer shows that it was promoted. The old site may still accept writes.
-    pub fn follow_promotion(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
-        let own = features.members.iter().find(|member| member.node_id == features.node_id);
-        let was_ours = own.is_some_and(|own| self.seen.contains(&(own.node_id, own.endpoint.clone())));
-        if !was_ours || features.cluster_id == self.features.cluster_id {
-            return Ok(());
+    /// Moves to the cluster that a node has named, and returns whether it did. Only a configured node can say which cluster is ours.
+    pub fn follow(&mut self, source: &Arc<str>, cluster_id: &str) -> bool {
+        let has_moved = self.is_configured(source) && self.cluster.move_to(cluster_id);
+        if has_moved {
+            self.endpoints.truncate(self.configured_count);
+            self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);
+            self.features = Default::default();
         }
-        self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);
-        self.learn(source, features)
+        has_moved
     }
 }
 

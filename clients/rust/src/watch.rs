@@ -233,6 +233,11 @@ impl Feed {
 
     async fn next(&mut self) -> Result<proto::WatchResponse> {
         use ErrorKind::{PermissionDenied, Unauthenticated, Unavailable};
+        // The client looks out for a promotion only while its other calls go to a learned member too.
+        self.response = self.response.take().filter(|response| {
+            let nodes = self.client.nodes();
+            nodes.is_configured(&response.endpoint) || !nodes.is_configured(&nodes.current())
+        });
         let page: proto::WatchResponse = loop {
             let Some(response) = &mut self.response else {
                 let request = Request::new("Watch", Mode::Stream, &self.request).needing(Feature::COORDINATION, true);

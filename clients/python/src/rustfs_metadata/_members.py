@@ -1,4 +1,4 @@
-"""Which nodes a client asks: those that it was given, and then the members that their cluster names."""
+"""Which cluster a client uses, and which nodes it asks: those that it was given, and then the members that their cluster names."""
 
 from __future__ import annotations
 
@@ -19,6 +19,8 @@ from .errors import MetadataError
 # The pause between surveys doubles from the first to the second, and starts over when a node fails.
 _PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 1.0, 30.0
 _LEARNED_COUNT_MAX = 16
+# For this many failover timeouts, calls must find only a cluster that the client has left before it goes back there.
+_RETURN_FAILOVERS = 5
 
 
 def _is_loopback(endpoint: str) -> bool:
@@ -41,20 +43,28 @@ class Members:
     """Surveys run in the background, and add only members that have answered. So no call waits for one that a proxy hides."""
 
     def __init__(
-        self, endpoints: Sequence[str], connect: Callable[[str, str], Node], alarms: Alarms, has_tls: bool, discover: bool | None
+        self, endpoints: Sequence[str], connect: Callable[[str, str, bool], Node], alarms: Alarms, has_tls: bool, discover: bool | None,
+        failover_timeout: float,
     ) -> None:
-        self._connect, self._alarms, self._has_tls = connect, alarms, has_tls
+        self._connect, self._alarms, self._has_tls, self._failover_timeout = connect, alarms, has_tls, failover_timeout
         self._discovers, self._may_go_direct = discover is not False, bool(discover)
         # Even the check of the cluster id carries the keys, and only TLS shows who has an address by now.
         self._may_leave_host = has_tls or bool(discover)
-        self._given = [connect(endpoint, "") for endpoint in endpoints]
+        self._given = [connect(endpoint, "", False) for endpoint in endpoints]
         self.nodes, self.current = self._given, self._given[0]
         # A node that is no longer asked may still have calls.
         self._opened = weakref.WeakSet(self._given)
         self._lock = threading.RLock()
         self._cluster_id = ""
-        # The id and endpoint of every member that this cluster has named. A promoted node keeps both.
-        self._seen: set[tuple[int, str]] = set()
+        self._former_ids: set[str] = set()
+        # The first and the last refusal by a former cluster since ours has answered.
+        self._refusals = -math.inf, -math.inf
+        # Taken before any other lock.
+        self._moving = threading.RLock()
+        self._is_closed = False
+        self.move_count = 0
+        # Called when no call can reach the old cluster any more, and none the new one yet.
+        self.on_move: list[weakref.WeakMethod[Callable[[], None]]] = []
         self._pause, self._due = _PAUSE_SECONDS, math.inf
         self._resumes = 0.0
         reference = weakref.ref(self)
@@ -78,16 +88,60 @@ class Members:
                 self._pause = _PAUSE_SECONDS
                 self._schedule(self._pause)
 
-    def note_answer(self, features: m.GetFeaturesResponse | None = None) -> None:
-        """Starts the surveys. They rest while no node names a cluster, as with a single node or an earlier release."""
-        if features and not features.cluster_id:
-            self._resumes = now() + _PAUSE_SECONDS_MAX
-        elif self._due == math.inf and now() >= self._resumes:
+    def note_answer(self) -> None:
+        """Starts the surveys."""
+        self._refusals = -math.inf, -math.inf
+        if self._due == math.inf and now() >= self._resumes:
             self._schedule(0)
 
+    def note_features(self, node: Node, features: m.GetFeaturesResponse) -> None:
+        """The surveys rest while no node names a cluster, as with a single node or an earlier release."""
+        if not features.cluster_id:
+            self._resumes = now() + _PAUSE_SECONDS_MAX
+        elif features.cluster_id not in self._former_ids:
+            self._follow(node, features.cluster_id)
+            self.note_answer()
+
+    def note_failure(self, node: Node, error: MetadataError) -> None:
+        """Follows a given node that has refused a call because it is in another cluster."""
+        if (other := error._other_cluster) is None or node not in self._given:
+            return
+        if other in self._former_ids:
+            # An election must not send the client back to the old majority. But an operator may have reinstated that.
+            (first, last), time, patience = self._refusals, now(), _RETURN_FAILOVERS * self._failover_timeout
+            first = time if time - last > patience else first
+            self._refusals = first, time
+            if time - first < patience:
+                return
+        self._follow(node, other)
+
+    def _follow(self, source: Node, cluster_id: str) -> None:
+        """Only an endpoint that the caller gave says which cluster is meant."""
+        with self._moving:
+            if self._is_closed or source not in self._given or cluster_id == self._cluster_id:
+                return
+            self._former_ids.discard(cluster_id)
+            if not self._cluster_id:
+                for node in self._given:
+                    node.cluster_id = cluster_id
+                self._cluster_id = cluster_id
+                return
+            self._former_ids.add(self._cluster_id)
+            for node in list(self._opened):
+                node.close()
+            self.move_count += 1
+            for reference in self.on_move:
+                if forget := reference():
+                    forget()
+            given = [self._connect(node.endpoint, cluster_id, False) for node in self._given]
+            with self._lock:
+                self.current = given[self._given.index(source)]
+                self.nodes = self._given = given
+                self._cluster_id, self._opened, self._refusals = cluster_id, weakref.WeakSet(given), (-math.inf, -math.inf)
+
     def close(self) -> None:
-        with self._lock:
-            self._discovers = False
+        with self._moving, self._lock:
+            self._discovers, self._is_closed = False, True
             self._alarms.clear(self._start)
         for node in list(self._opened):
             node.close()
@@ -100,7 +154,7 @@ class Members:
                 self._alarms.set(self._start, self._due)
 
     def _run(self) -> None:
-        # gRPC raises ValueError once the client is closed.
+        # gRPC raises ValueError once the client is closed, or has moved to another cluster.
         with contextlib.suppress(ValueError):
             self._survey()
         with self._lock:
@@ -108,37 +162,33 @@ class Members:
             if self._cluster_id:
                 self._schedule(self._pause)
                 # At a learned node, writes are lost for as long as a promotion goes unnoticed.
-                self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX if self.current in self._given else 2 * _PAUSE_SECONDS)
+                self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX if self.current in self._given else _PAUSE_SECONDS)
 
     def _survey(self) -> None:
         answers: dict[Node, m.GetFeaturesResponse] = {}
 
         def ask(node: Node) -> m.GetFeaturesResponse:
             if node not in answers:
-                answers[node] = m.GetFeaturesResponse()
-                with contextlib.suppress(MetadataError):
+                try:
                     answers[node] = node.features()
+                except MetadataError as error:
+                    answers[node] = m.GetFeaturesResponse(cluster_id=error._other_cluster)
             return answers[node]
 
         def is_ours(node: Node) -> bool:
             return bool(self._cluster_id) and ask(node).cluster_id == self._cluster_id
 
-        # Only an endpoint that the caller gave, and that is in use, says which cluster is meant. A promotion changes the id.
-        current = self.current
-        if current not in self._given:
-            current = next((node for node in self._given if self._is_promoted(ask(node)) and node.is_serving()), current)
-        if current in self._given and ask(current).cluster_id not in ("", self._cluster_id):
-            with self._lock:
-                self._cluster_id, self._seen = ask(current).cluster_id, set()
-                self.nodes, self.current = self._given, self.current if self.current in self._given else current
-        learned = {node.endpoint: node for node in self.nodes if node not in self._given}
-        if (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
-            self._use([*self._given, *learned.values()])
+        # A learned member only stands in for the given ones, so it is left as soon as one of those is in a new cluster.
+        given, current = self._given, self.current
+        for node in given if current.is_learned else [current]:
+            if (found := ask(node).cluster_id) not in ("", self._cluster_id, *self._former_ids):
+                self._follow(node, found)
+                break
+        if given is not self._given or (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
             return
-        self._seen.update((each.node_id, each.endpoint) for each in ask(source).members)
+        learned = {node.endpoint: node for node in self.nodes if node.is_learned}
         named = self._candidates(ask(source).members)
         if not (named or learned):
-            self._use(self._given)
             return
         # A node that has just started may not know all members yet.
         kept = [node for node in learned.values() if any(each.endpoint == node.endpoint for each in named) or is_ours(node)]
@@ -147,15 +197,14 @@ class Members:
             is_new = member.endpoint not in learned and member.node_id not in reached
             if is_new and len(kept) < _LEARNED_COUNT_MAX and is_ours(node := self._open(member.endpoint)):
                 kept.append(node)
-        # A former member's address may belong to another cluster by now. But if ours is down, that may be its promoted standby.
-        strangers = [node for node in self._given if ask(node).cluster_id not in ("", self._cluster_id) and source.is_serving()]
-        self._use([node for node in self._given if node not in strangers] + kept)
+        with self._lock:
+            if given is not self._given:
+                return
+            self.nodes = given + kept
+            if self.current not in self.nodes:
+                self.current = given[0]
         if current not in self._given and (home := next((node for node in self._given if is_ours(node) and node.is_serving()), None)):
             self.leave(current, to=home)
-
-    def _is_promoted(self, answer: m.GetFeaturesResponse) -> bool:
-        return answer.cluster_id != self._cluster_id and any(
-            each.node_id == answer.node_id and (each.node_id, each.endpoint) in self._seen for each in answer.members)
 
     def _candidates(self, members: Sequence[m.Member]) -> list[m.Member]:
         given = [node.endpoint for node in self._given]
@@ -174,15 +223,9 @@ class Members:
         ]
 
     def _open(self, endpoint: str) -> Node:
-        with self._lock:
-            if not self._discovers:
+        with self._moving:
+            if self._is_closed:
                 raise ValueError("The client is closed.")
-            node = self._connect(endpoint, self._cluster_id)
+            node = self._connect(endpoint, self._cluster_id, True)
             self._opened.add(node)
             return node
-
-    def _use(self, nodes: list[Node]) -> None:
-        with self._lock:
-            self.nodes = nodes
-            if self.current not in nodes:
-                self.current = nodes[0]

@@ -79,14 +79,14 @@ class Node:
 
     def __init__(
         self, endpoint: str, credentials: grpc.ChannelCredentials | None, keys: Keys, alarms: Alarms, failover_timeout: float,
-        cluster_id: str,
+        cluster_id: str, is_learned: bool,
     ) -> None:
         self.endpoint, self.alarms, self._keys, self._failover_timeout = endpoint, alarms, keys, failover_timeout
-        # Set if the endpoint was learned: the cluster that it must belong to.
-        self.cluster_id = cluster_id
+        # The cluster that all calls name, once it is known. A client that moves to another one makes new nodes.
+        self.cluster_id, self.is_learned = cluster_id, is_learned
         # One for each connection, so that transfers that wait for room cannot hold up a keep-alive.
         self._unchecked: dict[grpc.Channel, threading.Semaphore] = {}
-        connect = partial(_channel, endpoint, credentials, bool(cluster_id), failover_timeout * 2 / 3)
+        connect = partial(_channel, endpoint, credentials, is_learned, failover_timeout * 2 / 3)
         self._channel = connect(failover_timeout)
         # For writes without a request id. Pings give up after five sixths of the time.
         self._patient = connect(failover_timeout * _PATIENCE * 6 / 5)
@@ -94,7 +94,7 @@ class Node:
         self._connect: Callable[[], grpc.Channel] = lambda: connect(failover_timeout)
         self._watches: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
         self._lock = threading.Lock()
-        self._is_closed = False
+        self.is_closed = False
         # On a slow link, a ping waits behind the data. Transfers get patient pings, and `_supervise` notices a frozen node for them.
         self._transfers = connect(max(60, failover_timeout))
 
@@ -104,13 +104,18 @@ class Node:
         self._keys.refresh(deadline)
         return self.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, until(deadline), True)
 
+    def _headers(self, own: Headers = ()) -> Headers:
+        headers = own or self._keys.headers
+        return (*headers, ("x-rustfs-cluster-id", self.cluster_id)) if self.cluster_id else headers
+
     def _start(self, channel: grpc.Channel, method: Any, requests: Iterator[Message], headers: Headers, timeout: float) -> Any:
         """Returns gRPC's call. A learned address has `timeout` to prove that it is in the cluster, and gets no message before that.
+        The header is not enough there, because the address may have passed to an earlier release, which ignores it.
 
         gRPC reconnects silently, so a check before the call would say nothing about the call's connection. But an open call stays on
         its connection, so a check after it either shares that connection or finds the call already broken."""
-        headers = headers or self._keys.headers
-        if not self.cluster_id:
+        headers = self._headers(headers)
+        if not self.is_learned:
             return method(requests, metadata=headers)
         deadline = now() + timeout
         is_ours: Future[bool] = Future()
@@ -167,7 +172,7 @@ class Node:
     ) -> tuple[Answer, str | None]:
         channel = self._channel if is_read or headers else self._patient
         try:
-            if self.cluster_id:
+            if self.is_learned:
                 method: Any = channel.stream_unary(_path(name), _serialize, answer.FromString)
                 deadline = now() + timeout
                 call = self._start(
@@ -175,7 +180,7 @@ class Node:
                 response = call.result()
             else:
                 method = channel.unary_unary(_path(name), _serialize, answer.FromString)
-                response, call = method.with_call(request, timeout=timeout, metadata=headers or self._keys.headers)
+                response, call = method.with_call(request, timeout=timeout, metadata=self._headers(headers))
         except grpc.RpcError as error:
             raise error_of(error, is_read=is_read) from None
         return response, _level(call)
@@ -209,9 +214,9 @@ class Node:
         deadline = now() + timeout
 
         def start(channel: Any) -> Any:
-            if self.cluster_id:
+            if self.is_learned:
                 return self._start(channel, channel.stream_stream(_path(name), _serialize, answer.FromString), iter([request]), (), timeout)
-            return channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._keys.headers)
+            return channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._headers())
 
         if isinstance(request, m.WatchRequest):
             # This holds the watch's place on the connection while it starts.
@@ -235,7 +240,7 @@ class Node:
         return answers
 
     def _watch_channel(self) -> grpc.Channel:
-        if self._is_closed:
+        if self.is_closed:
             raise ValueError("The client is closed.")
         for channel, calls in self._watches.items():
             if sum(not call.done() for call in calls) < _WATCH_COUNT_MAX_PER_CONNECTION:
@@ -292,7 +297,7 @@ class Node:
 
     def close(self) -> None:
         with self._lock:
-            self._is_closed = True
+            self.is_closed = True
         for channel in (self._channel, self._patient, self._transfers, *self._watches):
             channel.close()
 

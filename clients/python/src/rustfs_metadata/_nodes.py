@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import threading
+import weakref
 from collections.abc import Callable, Sequence
 
 import grpc
@@ -78,8 +79,12 @@ class Nodes:
         self._features_expire = 0.0
         alarms = Alarms()
         self.members = Members(
-            endpoints, lambda endpoint, cluster_id: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster_id), alarms,
-            tls is not False, discover)
+            endpoints, lambda endpoint, cluster, is_learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, is_learned),
+            alarms, tls is not False, discover, failover_timeout)
+        self.members.on_move.append(weakref.WeakMethod(self._forget_features))
+
+    def _forget_features(self) -> None:
+        self._features, self._features_expire = set(), 0.0
 
     @property
     def is_coordinated(self) -> bool:
@@ -163,9 +168,9 @@ class Nodes:
                 if error.status is not grpc.StatusCode.UNIMPLEMENTED:
                     raise
                 answer = m.GetFeaturesResponse()
+            self.members.note_features(node, answer)
             self._features.update(field.name for field, value in answer.ListFields() if value is True)
             self._features_expire = now() + _FEATURES_SECONDS
-            self.members.note_answer(answer)
         return feature in self._features
 
     def supports(self, feature: str, timeout: float | None) -> bool:
@@ -183,7 +188,8 @@ class Nodes:
         if self.is_coordinated:
             return rest
         began, feature = now(), new_feature(request)
-        if feature or (wants_id and began >= self._features_expire):
+        # The answer also names the cluster, which a watch must not outlast.
+        if feature or ((wants_id or isinstance(request, m.WatchRequest)) and began >= self._features_expire):
             if not self.has("coordination", node, rest) and feature:
                 raise _unsupported(feature, 11)
         return max(0.0, rest - (now() - began))
@@ -204,13 +210,19 @@ class Nodes:
                 return result
             except (Unavailable, OutcomeUnknown) as error:
                 failure = error
+                self.members.note_failure(node, error)
                 self.members.leave(node)
+            except ValueError:
+                # gRPC starts no call on a closed connection.
+                if self.closed.is_set() or not node.is_closed:
+                    raise
+                failure = Unavailable("The client has moved to another cluster.", status=grpc.StatusCode.UNAVAILABLE)
             except Unauthenticated as error:
                 if not has_renewed and self.keys.replace(keys, deadline) and may_repeat():
                     has_renewed = True
                     continue
                 # Where members come and go, an address may now belong to a cluster with other keys. A second refusal settles it.
-                if was_refused or not any(each.cluster_id for each in self.members.nodes):
+                if was_refused or not any(each.is_learned for each in self.members.nodes):
                     raise
                 has_renewed, was_refused, failure = True, True, error
                 self.members.leave(node)

@@ -24,6 +24,7 @@ _TTL_SECONDS_MAX = 30 * 24 * 3600
 _BATCH_COUNT_MAX = 1000
 # The share of a time to live that the client relies on. The rest allows for clocks that run at different rates.
 _TRUSTED_SHARE = 0.98
+_LEFT_BEHIND = "was given up when the client moved to another cluster"
 
 
 def lease_id(lease: Lease | int | None) -> int:
@@ -47,10 +48,10 @@ def revoke(nodes: Nodes, lease: int, timeout: float | None) -> int:
 class Lease:
     """A lease from `Client.lease`, which is renewed in the background and revoked at the end of its `with` block."""
 
-    def __init__(self, keeper: Keeper, granted: m.GrantLeaseResponse, requested: float) -> None:
+    def __init__(self, keeper: Keeper, granted: m.GrantLeaseResponse, requested: float, move_count: int) -> None:
         self.id: int = granted.lease
         self.ttl: float = granted.ttl_ms / 1000
-        self._keeper = keeper
+        self._keeper, self._move_count = keeper, move_count
         self._ended = threading.Event()
         # The keeper's condition guards the rest.
         self._reason = "could not be renewed in time"
@@ -86,7 +87,8 @@ class Lease:
 
     def revoke(self, *, timeout: float | None = None) -> int:
         """Ends the lease unless it has ended, and returns the number of objects deleted. If this fails, the lease expires."""
-        if self._keeper.is_inherited:
+        # In another cluster, the id may be that of somebody else's lease.
+        if self._keeper.is_inherited or self._move_count != self._keeper.nodes.members.move_count:
             return 0
         self._keeper.drop(self.id, "was revoked")
         try:
@@ -130,6 +132,7 @@ class Keeper:
         self._is_running = self._is_closed = False
         self._wakes = math.inf
         self._process = os.getpid()
+        nodes.members.on_move.append(weakref.WeakMethod(self._leave_behind))
 
     @property
     def is_inherited(self) -> bool:
@@ -144,22 +147,32 @@ class Keeper:
         self.check_process()
         deadline = now() + self.nodes.seconds(timeout)
         while True:
-            requested = now()
-            lease = Lease(self, grant(self.nodes, ttl, max(0.0, deadline - requested)), requested)
+            requested, move_count = now(), self.nodes.members.move_count
+            lease = Lease(self, grant(self.nodes, ttl, max(0.0, deadline - requested)), requested, move_count)
             # A failover may have used up most of its time. Then it is left to expire, with nothing attached.
-            if lease.remaining > ttl / 3:
-                break
+            if lease.remaining > ttl / 3 and self._keep(lease):
+                return lease
             if now() >= deadline:
                 raise Unavailable("No lease was granted in time.")
+
+    def _keep(self, lease: Lease) -> bool:
         with self.changed:
             if self._is_closed:
                 raise ValueError("The client is closed.")
+            if lease._move_count != self.nodes.members.move_count:
+                return False
             self.leases[lease.id] = lease
             self._schedule(lease, lease._due)
             if not self._is_running:
                 threading.Thread(target=self._run, name="rustfs-leases", daemon=True).start()
                 self._is_running = True
-        return lease
+        return True
+
+    def _leave_behind(self) -> None:
+        """Even if the new cluster has a lease, it may lack the objects that were attached to it."""
+        with self.changed:
+            for number in list(self.leases):
+                self.drop(number, _LEFT_BEHIND)
 
     def drop(self, number: int, reason: str) -> None:
         """Stops renewing a lease, and reports it as lost."""
@@ -263,6 +276,8 @@ class Keeper:
                         self._close_streams(keeping=node if any(lease._due < soon for lease in self.leases.values()) else None)
         except (MetadataError, ValueError) as error:
             cause = str(error)
+            if isinstance(error, Unavailable):
+                self.nodes.members.note_failure(node, error)
             if isinstance(error, Unauthenticated):
                 with contextlib.suppress(Unavailable):
                     self.nodes.keys.replace(keys, deadline=0)

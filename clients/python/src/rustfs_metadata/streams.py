@@ -234,6 +234,9 @@ class Watch(_Stream[Change, m.WatchResponse]):
     def _read_on(self) -> bool:
         """Returns False once the watch is closed."""
         try:
+            # The client looks out for a promotion only while its other calls go to a learned member too.
+            if self._answers.node.is_learned and not self._nodes.members.current.is_learned:
+                self._answers.cancel()
             self._read_answer()
         except (Unavailable, Unauthenticated) as error:
             if not self._is_closed:

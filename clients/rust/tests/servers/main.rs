@@ -4,6 +4,7 @@ mod access;
 mod calls;
 mod failover;
 mod retries;
+mod split;
 
 use std::time::{Duration, Instant};
 

@@ -29,7 +29,9 @@ impl Channel for FaultyChannel {
     }
 
     async fn open(self: Arc<Self>, path: &str, headers: &[(&'static str, &str)]) -> io::Result<Box<dyn Call>> {
-        Ok(Box::new(FaultyCall(self.0.clone().open(path, headers).await?, self.1.clone(), path.rsplit('/').next().unwrap().into())))
+        // The server does not know the cluster id that a fault has made up.
+        let headers: Vec<_> = headers.iter().copied().filter(|&header| header != ("x-rustfs-cluster-id", "ours")).collect();
+        Ok(Box::new(FaultyCall(self.0.clone().open(path, &headers).await?, self.1.clone(), path.rsplit('/').next().unwrap().into())))
     }
 }
 
@@ -177,49 +179,6 @@ async fn a_learned_address_of_another_cluster_gets_no_write() -> Result<()> {
     assert_eq!(kind(client.with_timeout(SECOND / 2).put_object("foreign", "k", "".into(), default()).await), ErrorKind::Unavailable);
     assert!(keys(&stranger, "foreign").await?.is_empty());
     Ok(())
-}
-
-#[tokio::test]
-async fn the_client_returns_to_a_configured_node_that_was_promoted() -> Result<()> {
-    /// Only the configured node has the fault.
-    struct Standby(Faulty, String);
-
-    #[async_trait]
-    impl Transport for Standby {
-        async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
-            let Self(faulty, configured) = self;
-            if endpoint == configured { faulty.channel(endpoint) } else { faulty.0.channel(endpoint) }.await
-        }
-    }
-
-    let node = ask("cluster").await.remove(0);
-    let (phase, phases) = tokio::sync::watch::channel("standby");
-    let (served, was_served) = tokio::sync::watch::channel(false);
-    let fault = move |method: &str, part: &mut Received| {
-        let phase = *phases.borrow();
-        match (phase, method, part) {
-            // Overrides field 10, the cluster id.
-            ("promoted", "GetFeatures", Received::Message(message)) => *message = [&message[..], b"\x52\x03new"].concat().into(),
-            ("promoted", "PutObject", _) => _ = served.send_replace(true),
-            _ => {}
-        }
-        phase == "cut off"
-    };
-    let transport = Standby(Faulty(Http2::new(60 * SECOND), Arc::new(fault)), node.clone());
-    let client = Client::builder([node], root()).transport(transport, false).build()?;
-    client.create_bucket("promoted").await?;
-    until(|| client.endpoints().len() == 3).await;
-    phase.send_replace("cut off");
-    client.put_object("promoted", "k", "".into(), default()).await?;
-    phase.send_replace("promoted");
-    for _ in 0..100 {
-        client.put_object("promoted", "k", "".into(), default()).await?;
-        if *was_served.borrow() {
-            return Ok(());
-        }
-        tokio::time::sleep(SECOND / 5).await;
-    }
-    panic!("the client has stayed with the old cluster");
 }
 
 #[tokio::test]

@@ -1,0 +1,63 @@
+"""The Python client while one node of a site is promoted and the old majority keeps running."""
+
+import contextlib
+
+import pytest
+from support.cluster import wait_until
+from support.rpc import Store, failure
+from test_python_client import connect
+from test_sites import fill, promote_when_possible, put, request
+
+# isort: split
+import rustfs_metadata as r
+from rustfs_metadata import _members
+
+
+@pytest.mark.parametrize(("user", "named", "expected"), [
+    ("root", "7", ("UNAVAILABLE", "WrongCluster")), ("root", "east", ("INVALID_ARGUMENT", "InvalidArgument")),
+    (("nobody", "secret"), "7", ("UNAUTHENTICATED", "InvalidAccessKeyId"))])
+def test_a_single_node_refuses_calls_that_name_a_cluster(server, user, named, expected):
+    store = Store(server.grpc_address, user)
+    store.metadata.append(("x-rustfs-cluster-id", named))
+    with store.channel:
+        assert failure(store.ListBuckets)[:2] == failure(lambda: list(store.KeepAlive(iter([]))))[:2] == expected
+
+
+def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
+    cluster = own_cluster(proxied=True).start()
+    old = cluster.wait_for_leader()
+    new = next(node for node in cluster.nodes if node is not old)
+    fill(cluster)
+    with contextlib.ExitStack() as stack:
+        learner, fixed, both = (
+            stack.enter_context(each) for each in (connect(new), connect(new, discover=False), connect(new, old, discover=False)))
+        wait_until(lambda: learner.get_bucket("docs") and len(learner.endpoints) == 3, 60, "the members are learned")
+        leases = [each.lease(600) for each in (fixed, both)]
+        links = [link for node in cluster.nodes for link in ((new.number, node.number), (node.number, new.number))]
+        cluster.proxy.apply([{"from": source, "to": target, "hold": True} for source, target in links])
+        lock = learner.lock("docs", "l", ttl=600)
+        assert lock.acquire()
+        watch = learner.watch("docs", prefixes="stale")
+        promote_when_possible(new, str(new.number))
+
+        wait_until(lambda: learner.endpoints == [new.grpc_address], 60, "the promotion is noticed")
+        assert fixed.lock("docs", "l").acquire(False) and not lock.is_held
+        put(old, "/docs/stale")
+        with pytest.raises(r.PositionLost):
+            next(watch)
+        for number, client in enumerate((learner, fixed, both)):
+            client.put_object("docs", f"k{number}", b"")
+            assert [request(node, "GET", f"/docs/k{number}").status for node in (old, new)] == [404, 200]
+        for lease in leases:
+            with pytest.raises(r.LeaseLost, match="another cluster"):
+                lease.check()
+
+        fixed.close()
+        learner.close()
+        new.kill()
+        monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 1000)
+        with pytest.raises((r.Unavailable, r.OutcomeUnknown)):
+            both.put_object("docs", "astray", b"", timeout=0.5)
+        assert request(old, "GET", "/docs/astray").status == 404
+        monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 0.4)
+        assert both.get_object("docs", "stale").body == b""

@@ -1,0 +1,34 @@
+//! One node of three is promoted, and the old majority keeps running.
+
+use crate::*;
+
+#[tokio::test]
+async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
+    let nodes = ask("cluster").await;
+    let (old, new) = (&nodes[0], &nodes[2]);
+    let fixed = |nodes: &[&String]| Client::builder(nodes.to_vec(), root()).learn_members(false);
+    let (learner, behind) = (Client::builder([new], root()).build()?, fixed(&[old]).build()?);
+    let both = fixed(&[new, old]).failover_timeout(60 * SECOND).build()?;
+    let hasty = fixed(&[new, old]).failover_timeout(SECOND / 2).build()?;
+    learner.create_bucket("split").await?;
+    hasty.put_object("split", "before", "".into(), default()).await?;
+    let inherited = both.grant_lease(600 * SECOND).await?;
+    until(|| learner.endpoints().len() == 3).await;
+    ask(&format!("cut {new}")).await;
+    let lease = learner.grant_lease(600 * SECOND).await?;
+    let mut watch = learner.watch("split", WatchOptions { prefixes: vec!["stale".into()], ..default() }).await?;
+    ask(&format!("promote {new}")).await;
+
+    tokio::time::timeout(60 * SECOND, lease.lost()).await.expect("the lease outlives its cluster");
+    behind.put_object("split", "stale", "".into(), default()).await?;
+    assert_eq!(kind(watch.next().await), ErrorKind::PositionLost);
+    learner.put_object("split", "learner", "".into(), default()).await?;
+    assert_eq!(keys(&both, "split").await?, ["before", "learner"]);
+    assert!(!inherited.is_held());
+    keys(&hasty, "split").await?;
+
+    ask(&format!("kill {new}")).await;
+    assert!(both.with_timeout(SECOND / 2).put_object("split", "astray", "".into(), default()).await.is_err());
+    assert_eq!(keys(&hasty, "split").await?, ["before", "stale"]);
+    Ok(())
+}
