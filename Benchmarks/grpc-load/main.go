@@ -135,16 +135,18 @@ func main() {
 	first := flag.Uint64("first", 0, "fill: the number of the first object")
 	isOrdered := flag.Bool("ordered", false, "fill: keys sort by their numbers, instead of being scattered")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire|fill")
+		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire|fill|center")
 		fmt.Fprintf(os.Stderr, "commit puts %d keys at once. changes reads what the change feed of the bucket has of KEYS puts.\n", commitCount)
 		fmt.Fprintln(os.Stderr, "lock hands one lock around the clients. expire lets KEYS leases end, at a rate or all at once.")
 		fmt.Fprintln(os.Stderr, "fill writes KEYS of object-load's objects to rustfs-metadata, and prints nothing.")
+		fmt.Fprintln(os.Stderr, "center overwrites and lists KEYS external bodies until it is stopped, and prints a line every SECONDS.")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
 	kind := flag.Arg(0)
 	kinds := map[string]bool{"put": true, "get": true, "commit": true, "changes": true, "lock": true, "expire": true}
 	kinds["fill"] = *server == "metadata" && *size >= 8
+	kinds["center"] = *server == "metadata"
 	if flag.NArg() != 1 || !kinds[kind] || *endpoints == "" || *batch < 1 || *leases%(holderCount**batch) != 0 ||
 		*server != "etcd" && *server != "metadata" || *watchers > 0 && (kind != "put" || *rate <= 0) ||
 		*keys < 1 || *clients < 1 || *connections < 1 {
@@ -173,6 +175,10 @@ func main() {
 	}
 
 	p := &plan{kind: kind, prefix: *prefix, keys: *keys, rate: *rate}
+	if kind == "center" {
+		runCenter(pool, *clients, p, time.Duration(*seconds*float64(time.Second)))
+		return
+	}
 	var seen [][]sighting
 	var ended *sync.WaitGroup
 	if *watchers > 0 {
