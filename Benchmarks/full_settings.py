@@ -107,8 +107,11 @@ class ConfiguredCluster(Cluster):
         return os.environ | {"RUSTFS_TLS_CERTIFICATE_FILE": str(files.file), "RUSTFS_TLS_PRIVATE_KEY_FILE": str(files.key_file)}
 
     def is_ready(self, member: int) -> bool:
-        # A new cluster refuses most of these settings until it has raised its version.
-        return bool(super().is_ready(member) and (status := self.status(member))["version"] == status["supported_version"])
+        """A new cluster refuses most of these settings until it has raised its version."""
+        if not super().is_ready(member):
+            return False
+        code, body = self.admin(member, "/metadata/status")
+        return bool(code == 200 and (status := json.loads(body))["version"] == status["supported_version"])
 
     def client(self, member: int = 0, **keys: str) -> contextlib.AbstractContextManager[S3Client]:
         tls = self.certificate.trust() if member in self.tls_members else None

@@ -11,10 +11,12 @@ import gzip
 import pathlib
 import platform
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 import time
+from contextlib import closing
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
@@ -33,13 +35,19 @@ LINKED = BINARIES / "rustfs-metadata"
 KEYS = 1500
 PLAIN_ROWS = ("get", "put", "apply", "list")
 FULL_ROWS = ("full-get", "full-put", "full-apply")
-FULL_KEYS = 300
+FULL_KEYS = 200
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
 TICK = "4Raft0A4CoreV4tick"
 # ReplicatedStateMachine.apply(_:in:) and RocksDBStore.commit: what every node does for a write.
 APPLYING = re.compile(r"\$s(11ReplicaCore22ReplicatedStateMachineV5apply_2in|13KeyValueStore12RocksDBStoreC6commit_10durability).*F$")
 # RocksDB's insertion into a memtable is not counted: it costs more the higher chance has made the skip list.
 BY_CHANCE = re.compile(r"_ZN7rocksdb14InlineSkipList.*6InsertILb")
+# With the full settings, a write also searches those skip lists several times. None of these functions calls another of them.
+SKIP_LIST_FUNCTIONS = ("6InsertILb", "18FindGreaterOrEqual", "12FindLessThan")
+# NIO's RepeatedTask.reschedule0(), which follows each run of a periodic task.
+PERIODIC_TASK = re.compile(r"\$s7NIOCore12RepeatedTaskC11reschedule0.*F$")
+# RocksDBReclaimer.look(_:) runs too rarely for its cost to average out.
+RECLAIMING = re.compile(r"\$s13KeyValueStore16RocksDBReclaimerC4look.*F$")
 # What a count may differ from the table's.
 TOLERANCE = 0.03
 ROUNDS = 3
@@ -53,6 +61,8 @@ UNLISTED_MAX = 0.1
 
 class CountedCluster:
     """A cluster under callgrind, which starts to count once the bucket is filled."""
+
+    callgrind_options = ()
 
     def __init__(self, directory, nodes=1, make=Cluster):
         self.directory = pathlib.Path(directory) / "instructions"
@@ -71,7 +81,7 @@ class CountedCluster:
         self.cluster.binary.write_text(
             "#!/bin/bash\nexport SWIFT_DETERMINISTIC_HASHING=1\n"
             "exec setarch --addr-no-randomize valgrind --quiet --tool=callgrind --instr-atstart=no --dump-line=no --demangle=no "
-            f'--callgrind-out-file="{self.directory}/count-%p" "{server}" "$@"\n'
+            f'{shlex.join(self.callgrind_options)} --callgrind-out-file="{self.directory}/count-%p" "{server}" "$@"\n'
         )
         self.cluster.binary.chmod(0o755)
         self.cluster.__enter__()
@@ -110,14 +120,18 @@ class CountedCluster:
         lines = subprocess.run(["nm", "--defined-only", self.server], check=True, stdout=subprocess.PIPE, text=True).stdout
         return set(re.findall(r"^[0-9a-f]+ [TtWw] (\S+)$", lines, re.MULTILINE))
 
-    def count(self, run, within=None):
-        """What `run()` returns, the instructions meanwhile by function, and how many seconds of idle work are among them."""
+    def record(self, run):
+        """What `run()` returns, how long it took, and callgrind's files, which the caller deletes."""
         self.control("--zero")
         begin = time.monotonic()
         result = run()
         seconds = time.monotonic() - begin
         self.control("--dump")
-        dumps = [path for path in self.directory.glob("count-*.*") if path.suffix[1:].isdigit()]
+        return result, seconds, [path for path in self.directory.glob("count-*.*") if path.suffix[1:].isdigit()]
+
+    def count(self, run, within=None):
+        """What `run()` returns, the instructions meanwhile by function, and how many seconds of idle work are among them."""
+        result, seconds, dumps = self.record(run)
         functions, ticks = collections.Counter(), 0
         for path in dumps:
             ticks += read_dump(path, functions, within)
@@ -142,10 +156,68 @@ class CountedCluster:
         return {function: count / requests for function, count in functions.items()}
 
 
-def read_dump(path, costs, within):
+Sample = collections.namedtuple("Sample", "requests functions applying ticks tasks")
+
+
+class FullNode(CountedCluster):
+    """A node with the full settings. It gets one request at a time, so that no batch depends on the speed of the host."""
+
+    callgrind_options = (*(f"--toggle-collect=*InlineSkipList*{name}*" for name in SKIP_LIST_FUNCTIONS), "--collect-atstart=yes")
+
+    def __init__(self, directory):
+        super().__init__(directory, make=ConfiguredCluster)
+
+    def send(self, kind, prefix, keys=FULL_KEYS):
+        options = {"connections": 1, "keys": keys, "passes": 2, "prefix": prefix, "size": 256, "warm_up": 0, "seconds": 600}
+        return load(kind, self.port, **options, **self.cluster.caller)["all_requests"]
+
+    def fill(self):
+        for kind in ("put", "get"):
+            self.send(kind, "warm-", keys=20)
+
+    def sample(self, run, *arguments):
+        requests, _, (path,) = self.record(lambda: run(*arguments))
+        functions, applying, calls, tasks = collections.Counter(), collections.Counter(), [], 0
+        ticks = read_dump(path, functions, None, calls)
+        path.unlink()
+        for caller, callee, count, cost in calls:
+            if APPLYING.match(callee) and not APPLYING.match(caller):
+                applying[callee] += cost
+            elif RECLAIMING.match(callee):
+                functions["left out"] -= cost
+            elif PERIODIC_TASK.match(callee):
+                tasks += count
+        if not ticks or not tasks:
+            sys.exit("No function that ran matches TICK or PERIODIC_TASK in Benchmarks/instructions.py. Was it renamed?")
+        return Sample(requests, functions, applying, ticks, tasks)
+
+    def costs(self):
+        """The cost of each row by function, in its median round."""
+        rounds = []
+        for number in range(ROUNDS):
+            put, get = (self.sample(self.send, kind, f"{number}-") for kind in ("put", "get"))
+            idle = self.sample(time.sleep, 2)
+            applying = {function: count / put.requests for function, count in put.applying.items()}
+            rounds.append((without_idle_work(get, idle), without_idle_work(put, idle), applying))
+        return {name: sorted(costs, key=total)[ROUNDS // 2] for name, costs in zip(FULL_ROWS, zip(*rounds))}
+
+
+def without_idle_work(sample, idle):
+    """The cost of one request. Timers fall behind on a slow host, so idle work is measured by how often they fired, not by the clock."""
+    share = (sample.ticks / idle.ticks + sample.tasks / idle.tasks) / 2
+    names = sample.functions.keys() | idle.functions.keys()
+    return {name: (sample.functions[name] - share * idle.functions[name]) / sample.requests for name in names}
+
+
+def total(cost):
+    return sum(cost.values())
+
+
+def read_dump(path, costs, within, all_calls=None):
     """Adds the instructions of each function in a file of callgrind's, without those of the functions it called; returns the ticks.
 
-    With `within`, only the functions that it matches count, with all that they call."""
+    With `within`, only the functions that it matches count, with all that they call. `all_calls` receives the caller, the callee, the
+    number of calls and their instructions for each call site."""
     names, function, callee, calls, ticks = {}, None, None, 0, 0
     with open(path, errors="replace") as lines:
         for line in lines:
@@ -161,15 +233,18 @@ def read_dump(path, costs, within):
             elif kind == "calls":
                 calls = int(rest.split()[0])
             elif re.match(r"[0-9+*-]", line):
+                instructions = int(line.partition(" ")[2].strip() or 0)
                 # After `calls` the line says what the callee took.
+                if calls and all_calls is not None:
+                    all_calls.append((function, callee, calls, instructions))
                 if calls and TICK in callee:
                     ticks += calls
                 elif calls and BY_CHANCE.match(callee):
-                    costs["left out"] -= int(line.split()[1])
+                    costs["left out"] -= instructions
                 elif not calls and not within:
-                    costs[function] += int(line.split()[1])
+                    costs[function] += instructions
                 elif calls and within and within.match(callee) and not within.match(function):
-                    costs[callee] += int(line.split()[1])
+                    costs[callee] += instructions
                 calls = 0
     return ticks
 
@@ -204,6 +279,19 @@ def paths(node):
     return {"get": get, "put": put, "apply": put, "list": list_pages}
 
 
+def rows(directory, names):
+    """Yields the name of each row, its cost by function, and the node that was measured."""
+    if set(names) & set(PLAIN_ROWS):
+        with CountedCluster(directory) as node:
+            for name, run in paths(node).items():
+                if name in names:
+                    # Whatever comes between can only add to a count.
+                    yield name, min((node.cost(run, APPLYING if name == "apply" else None) for _ in range(ROUNDS)), key=total), node
+    if set(names) & set(FULL_ROWS):
+        with FullNode(directory) as node:
+            yield from ((name, cost, node) for name, cost in node.costs().items() if name in names)
+
+
 def profiled_functions():
     """BOLT writes `/1` behind the name of a local symbol."""
     return set(re.findall(r"^  - name: +'?([^'/\n]+)", gzip.decompress(PROFILE.read_bytes()).decode(), re.MULTILINE))
@@ -224,19 +312,15 @@ def read_table():
 
 def main():
     parser = argparse.ArgumentParser(prog="script/bench instructions")
-    parser.add_argument("--only", type=lambda text: text.split(","))
+    parser.add_argument("--only", type=some_of(PLAIN_ROWS + FULL_ROWS), default=PLAIN_ROWS + FULL_ROWS)
     parser.add_argument("--functions", type=int, default=0)
     parser.add_argument("--save", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
     options = parser.parse_args()
     table, is_as_before, hot = read_table(), True, set()
-    with scratch_directory(parser, pathlib.Path(options.directory)) as scratch, CountedCluster(scratch) as node:
-        for name, run in paths(node).items():
-            if options.only and name not in options.only:
-                continue
-            # Whatever comes between can only add to a count.
-            cost = min((node.cost(run, APPLYING if name == "apply" else None) for _ in range(ROUNDS)), key=lambda cost: sum(cost.values()))
-            count = round(sum(cost.values()))
+    with scratch_directory(parser, pathlib.Path(options.directory)) as scratch, closing(rows(scratch, options.only)) as measured:
+        for name, cost, node in measured:
+            count = round(total(cost))
             ratio = count / table.get(name, count)
             print(f"{name:<10} {count:>9} instructions a request, {ratio:.3f} of the table's")
             top = sorted(cost.items(), key=lambda item: -item[1])[: options.functions]
