@@ -149,6 +149,22 @@ def test_an_io_error_fails_the_liveness_check_and_each_interface_logs_the_cause_
     assert "restart itself" not in single.log()
 
 
+def test_a_refused_direct_write_goes_through_the_cache_and_a_failed_one_fails_the_put(single, faults, tmp_path):
+    single.environment = faults
+    start(single)
+    try:
+        os.close(os.open(single.data / "probe", os.O_CREAT | os.O_WRONLY | os.O_DIRECT))
+    except OSError:
+        pytest.skip("the file system has no direct writes")
+    body = os.urandom(3_000_000)
+    (tmp_path / "direct").write_text(str(errno.EINVAL))
+    assert put(single, "/files/large", body) == 200
+    (tmp_path / "direct").write_text(str(errno.EIO))
+    # The only direct write is the last one, so the client has sent everything when it fails.
+    assert put(single, "/files/large", bytes(5 << 18)) == 500
+    assert ask(single, "GET", "/files/large").body == body
+
+
 def test_the_soft_limit_of_descriptors_is_raised(single):
     single.command_prefix = ["prlimit", "--nofile=512:1000"]
     start(single)

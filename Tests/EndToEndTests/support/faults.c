@@ -2,6 +2,7 @@
 //
 //   sync        fsync and fdatasync fail with the error number that the file holds
 //   slow        fsync, fdatasync and O_DSYNC writes take as many milliseconds longer as the file holds
+//   direct      O_DIRECT writes without O_DSYNC fail with the error number that the file holds
 //   hangs-NAME  a lookup of NAME does not return while the file is there, and leaves the file asked-NAME
 //
 // Every other name is 127.0.0.1, so no name server is ever asked.
@@ -39,7 +40,13 @@ static void linger(void) {
 
 // The Raft log makes its entries durable this way, without an fsync.
 ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t offset) {
-    if (fcntl(descriptor, F_GETFL) & O_DSYNC) linger();
+    int flags = fcntl(descriptor, F_GETFL);
+    if (flags & O_DSYNC) linger();
+    int number = (flags & (O_DIRECT | O_DSYNC)) == O_DIRECT ? number_in("direct") : 0;
+    if (number) {
+        errno = number;
+        return -1;
+    }
     return syscall(SYS_pwrite64, descriptor, bytes, count, offset);
 }
 
