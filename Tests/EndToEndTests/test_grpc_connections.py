@@ -91,7 +91,8 @@ def uploading(server, s3, bucket):
 
 
 @pytest.mark.parametrize("field", [
-    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("é", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B")], ids=ascii)
+    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("é", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B"),
+], ids=ascii)
 def test_a_malformed_field_fails_only_its_own_call(server, field):
     with Connection(server) as connection:
         connection.metadata.insert(0, field)

@@ -29,8 +29,8 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
     new = next(node for node in cluster.nodes if node is not old)
     fill(cluster)
     with contextlib.ExitStack() as stack:
-        learner, fixed, both = (
-            stack.enter_context(each) for each in (connect(new), connect(new, discover=False), connect(new, old, discover=False)))
+        learner, fixed = stack.enter_context(connect(new)), stack.enter_context(connect(new, discover=False))
+        both = stack.enter_context(connect(new, old, discover=False, failover_timeout=60))
         wait_until(lambda: learner.get_bucket("docs") and len(learner.endpoints) == 3, 60, "the members are learned")
         leases = [each.lease(600) for each in (fixed, both)]
         links = [link for node in cluster.nodes for link in ((new.number, node.number), (node.number, new.number))]
@@ -55,9 +55,8 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
         fixed.close()
         learner.close()
         new.kill()
-        monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 1000)
         with pytest.raises((r.Unavailable, r.OutcomeUnknown)):
             both.put_object("docs", "astray", b"", timeout=0.5)
         assert request(old, "GET", "/docs/astray").status == 404
-        monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 0.4)
+        monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 0.025)
         assert both.get_object("docs", "stale").body == b""

@@ -79,7 +79,7 @@ class Nodes:
         self._features_expire = 0.0
         alarms = Alarms()
         self.members = Members(
-            endpoints, lambda endpoint, cluster, is_learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, is_learned),
+            endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
             alarms, tls is not False, discover, failover_timeout)
         self.members.on_move.append(weakref.WeakMethod(self._forget_features))
 
