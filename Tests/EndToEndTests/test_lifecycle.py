@@ -85,6 +85,15 @@ def test_invalid_rules_are_refused_and_change_nothing(server, s3, bucket):
     assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [kept]
 
 
+@pytest.mark.parametrize("count", [1, 100])
+def test_responses_follow_a_change_of_few_or_many_rules(s3, bucket, count):
+    others = [rule(f"other-{number}/", **ONE_DAY) for number in range(count)]
+    for name, shown in [("a", "a"), ("x" * 255, "x" * 255), ('é"/', "%C3%A9%22/")]:
+        put_rules(s3, bucket, *others, rule("logs/", ID=name, **ONE_DAY))
+        for call in (s3.put_object, s3.head_object):
+            assert call(Bucket=bucket, Key="logs/a")["Expiration"].endswith(f' GMT", rule-id="{shown}"')
+
+
 def test_responses_name_the_earliest_deadline(s3, bucket):
     put_rules(s3, bucket, rule("l", Expiration={"Days": 9}), rule("logs/", ID="my logs", **ONE_DAY, **ABORT))
     where = {"Bucket": bucket, "Key": "logs/a"}
