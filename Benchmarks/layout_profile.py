@@ -19,7 +19,7 @@ sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from arguments import scratch_directory
 from cluster_rates import grpc_command  # noqa: E402
-from figures import BINARIES, CONNECTIONS, load, run_load  # noqa: E402
+from figures import BINARIES, load, run_load  # noqa: E402
 from full_settings import BUCKET, ConfiguredCluster  # noqa: E402
 from instructions import LINKED, PROFILE, CountedCluster  # noqa: E402
 
@@ -33,8 +33,12 @@ BARE_BUCKET = f"{BUCKET}-bare"
 class MixedCluster(ConfiguredCluster):
     """Only the first node has TLS for clients, so that one cluster runs the code for both the full settings and the plain ones."""
 
-    def start(self):
+    def __init__(self, directory, **options):
+        # Under callgrind, the first requests of each kind take many seconds.
+        super().__init__(directory, request_timeout_ms=120_000, **options)
         self.tls_members = range(1)
+
+    def start(self):
         super().start()
         self.add_bucket(BARE_BUCKET)
         return self
@@ -67,7 +71,7 @@ def loads(cluster, scale):
         options = {"keys": keys, "seconds": seconds, "warm_up": 0, "bucket": BARE_BUCKET, "connections": 1}
         sides = {"secure-": (cluster.grpc_ports[:1], cluster.caller), "plain-": (cluster.grpc_ports[1:], cluster.keys)}
         return sum(
-            run_load(grpc_command("metadata", ports, kind, CONNECTIONS, prefix=side + prefix, **options, **caller))["all_requests"]
+            run_load(grpc_command("metadata", ports, kind, 16, prefix=side + prefix, **options, **caller))["all_requests"]
             for side, (ports, caller) in sides.items())
 
     yield lambda: s3("put", 600 * scale) + s3("put", 200)
