@@ -3,6 +3,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_context.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
@@ -99,6 +100,23 @@ class SwitchingTables final : public rocksdb::TableFactory {
     std::shared_ptr<rocksdb::TableFactory> whole, partitioned;
 };
 
+// RocksDB's capped prefix, except that keys of some lengths have none.
+class HintPrefix final : public rocksdb::SliceTransform {
+  public:
+    HintPrefix(size_t length, size_t from, size_t to) : capped(rocksdb::NewCappedPrefixTransform(length)), from(from), to(to) {}
+
+    // These go into the options file, too.
+    const char *Name() const override { return capped->Name(); }
+    std::string GetId() const override { return capped->GetId(); }
+
+    rocksdb::Slice Transform(const rocksdb::Slice &key) const override { return capped->Transform(key); }
+    bool InDomain(const rocksdb::Slice &key) const override { return key.size() < from || key.size() >= to; }
+
+  private:
+    std::unique_ptr<const rocksdb::SliceTransform> capped;
+    size_t from, to;
+};
+
 // Copies the key at which an iterator found a record or gave up. Copies nothing at either end of the family.
 Status copyPosition(rocksdb::Iterator &iterator, const char **key, size_t *count) {
     if (!iterator.Valid() && !iterator.status().IsIncomplete()) return iterator.status();
@@ -116,6 +134,10 @@ rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count) { return new
 void crocksdb_make_write_errors_final(rocksdb_options_t *options) {
     options->rep.listeners.push_back(std::make_shared<FinalWriteErrors>());
     options->rep.max_bgerror_resume_count = 0;
+}
+
+void crocksdb_use_insert_hints(rocksdb_options_t *options, size_t prefix_length, size_t except_from, size_t except_to) {
+    options->rep.memtable_insert_with_hint_prefix_extractor = std::make_shared<HintPrefix>(prefix_length, except_from, except_to);
 }
 
 void crocksdb_allow_partitions(rocksdb_options_t *options) {

@@ -51,12 +51,15 @@ package struct ColumnFamily: Hashable, Sendable {
     /// Keys that begin with the same bytes, so many of them, are written close to one another mostly: a write need not look for its place
     /// from the start (RocksDB: insert hints of memtables, some 200 bytes for each such beginning). 0: they are not.
     package let hintPrefixByteCount: Int
+    /// Keys of these lengths get no hints, because they are mostly hashes.
+    package let scatteredKeyByteCounts: Range<Int>
     /// Transactions may delete ranges of it. Once true of a stored family, it must stay so: cursors of the others ignore such deletions.
     package let deletesRanges: Bool
 
     /// - Precondition: not both insert hints and deleted ranges. Debian's RocksDB would damage its memtable (facebook/rocksdb#12558).
     package init(
-        index: Int, name: String, holdsLargeValues: Bool = false, hintPrefixByteCount: Int = 0, deletesRanges: Bool = false
+        index: Int, name: String, holdsLargeValues: Bool = false, hintPrefixByteCount: Int = 0,
+        scatteredKeyByteCounts: Range<Int> = 0..<0, deletesRanges: Bool = false
     ) {
         precondition(!deletesRanges || hintPrefixByteCount == 0, "ranges are deleted in a family with insert hints")
         self.deletesRanges = deletesRanges
@@ -64,6 +67,7 @@ package struct ColumnFamily: Hashable, Sendable {
         self.name = name
         self.holdsLargeValues = holdsLargeValues
         self.hintPrefixByteCount = hintPrefixByteCount
+        self.scatteredKeyByteCounts = scatteredKeyByteCounts
     }
 }
 

@@ -35,7 +35,11 @@ import Glibc
                 // and after a downgrade their reclaimer would keep trying.
                 unsafe rocksdb_options_set_blob_file_size(copy, 1)
             }
-            return unsafe family.hintPrefixByteCount > 0 ? Self.addHints(family.hintPrefixByteCount, to: copy) : copy
+            if family.hintPrefixByteCount > 0 {
+                let scattered = family.scatteredKeyByteCounts
+                unsafe crocksdb_use_insert_hints(copy, family.hintPrefixByteCount, scattered.lowerBound, scattered.upperBound)
+            }
+            return unsafe copy
         }
     }
 
@@ -119,18 +123,6 @@ import Glibc
             tables, rocksdb_filterpolicy_create_bloom_full(options.bloomBitsPerKey))
         unsafe rocksdb_options_set_block_based_table_factory(native, tables)
         unsafe crocksdb_allow_partitions(native)
-    }
-
-    /// The C interface has no function for this option, but reads all options from text.
-    /// - Returns: what takes the place of `native`.
-    private static func addHints(_ prefixByteCount: Int, to native: OpaquePointer) -> OpaquePointer {
-        let result = unsafe rocksdb_options_create().unsafelyUnwrapped
-        var message: UnsafeMutablePointer<CChar>?
-        unsafe rocksdb_get_options_from_string(
-            native, "memtable_insert_with_hint_prefix_extractor=capped:\(prefixByteCount)", result, &message)
-        if let message = unsafe message { preconditionFailure("RocksDB refuses an option: \(unsafe String(cString: message))") }
-        unsafe rocksdb_options_destroy(native)
-        return unsafe result
     }
 
     private static func configureLargeValues(_ native: OpaquePointer, _ options: RocksDBOptions, blockCache: OpaquePointer) {

@@ -27,6 +27,9 @@ void crocksdb_make_write_errors_final(rocksdb_options_t *options);
 // Makes memtables compare keys faster. The options must keep the default comparator.
 void crocksdb_use_bytewise_memtables(rocksdb_options_t *options);
 
+// Makes memtables keep an insert hint for each key prefix, except for keys whose length is in `except_from ..< except_to`.
+void crocksdb_use_insert_hints(rocksdb_options_t *options, size_t prefix_length, size_t except_from, size_t except_to);
+
 // Lets `crocksdb_partition_new_tables` control a database that is opened with these options, or with copies of them for its families.
 // The options must already have their block-based table factory.
 void crocksdb_allow_partitions(rocksdb_options_t *options);

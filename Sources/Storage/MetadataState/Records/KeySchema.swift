@@ -29,8 +29,9 @@ package enum KeySchema {
     package static func supports(_ version: UInt32) -> Bool { version == schemaVersion || version == outsideSchemaVersion }
 
     /// What each batch writes anew (counters, positions, sessions) is told apart by the front of its key, as far as the node in
-    /// `replication/session/`. Keys that are written once leave a hint each until the memtable is flushed.
-    package static let system = ColumnFamily(index: 0, name: "system", hintPrefixByteCount: 28)
+    /// `replication/session/`. Keys that are written once leave a hint each until the memtable is flushed, so the many of
+    /// `request/` (24 bytes) and `external/` (25) are left out.
+    package static let system = ColumnFamily(index: 0, name: "system", hintPrefixByteCount: 28, scatteredKeyByteCounts: 24..<26)
     package static let buckets = ColumnFamily(index: 1, name: "buckets")
     package static let objects = ColumnFamily(index: 2, name: "objects", hintPrefixByteCount: bucketIDByteCount)
     /// Without hints, because the change feed deletes ranges of it.
