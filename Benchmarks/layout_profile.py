@@ -38,6 +38,9 @@ class MixedCluster(ConfiguredCluster):
         super().__init__(directory, request_timeout_ms=120_000, **options)
         self.tls_members = range(1)
 
+    def wait_ready(self, member, seconds=600):
+        super().wait_ready(member, seconds)
+
     def start(self):
         super().start()
         self.add_bucket(BARE_BUCKET)
