@@ -201,3 +201,17 @@ def test_a_plain_snapshot_leaves_the_node_room_to_write(make):
     assert refused.code != 0 and "storage.reserved_bytes" in refused.err
     assert not list((node.data / BESIDE).glob("*.snap*"))
     run(node, f"snapshot create --path {node.directory}/chosen.snap")
+
+
+def test_a_node_whose_disk_was_lost_starts_from_a_backup(make):
+    node, = make(1, engine="local")
+    restart(node)
+    assert node.client().request("PUT", "/kept").status == 200
+    file = node.directory / "saved.snap"
+    run(node, f"snapshot create --path {file}")
+    node.stop()
+    shutil.rmtree(node.data)
+    options = ["--config", node.configuration_path, "--data-dir", node.data / BESIDE, "--from", file]
+    subprocess.run([*node.command_prefix, BINARY, "restore", *options], check=True, timeout=120)
+    restart(node)
+    assert node.client().request("HEAD", "/kept").status == 200

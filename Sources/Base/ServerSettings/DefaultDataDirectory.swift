@@ -7,6 +7,7 @@ import Glibc
 /// beside `kv_path`. A node that has started with `./data` stays there. The directories' marks refuse a wrong combination.
 package enum DefaultDataDirectory {
     static let relative = "./data"
+    private static let suffix = ".node"
     /// One of these shows that a node has used a directory, or that it was prepared for one.
     private static let nodeFiles = ["DIRECTORIES", "IDENTITY", "JOIN", "RESTORING", "ACCEPT", "CLUSTER_EXISTS", "master.key"]
 
@@ -18,7 +19,7 @@ package enum DefaultDataDirectory {
         let stores = keys.map { root.peek(["metadata"] + $0) ?? "" }
         guard stores[0].hasPrefix("/") else { return relative }
         let parts = stores[0].split(separator: "/").filter { $0 != "." }
-        let beside = "/\(parts.joined(separator: "/")).node"
+        let beside = "/\(parts.joined(separator: "/"))\(suffix)"
         // A start without the disks may have left another node's identity beside the mount point.
         if let own = owner(ofMark: "\(stores[0])/MARK"), own != owner(ofMark: "\(beside)/DIRECTORIES"),
             own == owner(ofMark: "\(relative)/DIRECTORIES")
@@ -53,6 +54,9 @@ package enum DefaultDataDirectory {
         guard let path = configuration.startNote, device(of: path) != nil, !belongsToNode(configuration.dataDirectory) else {
             return nil
         }
+        // A restore fills the store and makes the directory beside it, but leaves none of a node's files there.
+        let store = String(configuration.dataDirectory.dropLast(suffix.count))
+        if device(of: configuration.dataDirectory) != nil, device(of: "\(store)/CURRENT") != nil { return nil }
         return
             "is not set, and the node that ran in \(configuration.dataDirectory) is missing. Check that its disk is mounted. "
             + "To start a new, empty node instead, remove \(path)"
