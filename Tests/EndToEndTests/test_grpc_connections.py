@@ -48,7 +48,7 @@ class Connection(contextlib.AbstractContextManager):
     def open(self, stream, method, flags=END_STREAM, **request):
         fields = [(":method", "POST"), (":scheme", "http"), (":path", f"/rustfs.metadata.v1.Metadata/{method}")]
         fields += [("content-type", "application/grpc"), *self.metadata]
-        head = "".join(f"\0{chr(len(name.encode()))}{name}{chr(len(value))}{value}" for name, value in fields).encode()
+        head = "".join(f"\0{chr(len(name))}{name}{chr(len(value))}{value}" for name, value in fields).encode()
         message = encoded(getattr(messages, f"{method}Request")(**request))
         self.send(frame(HEADERS, END_HEADERS, stream, head) + frame(DATA, flags, stream, message))
 
@@ -90,6 +90,7 @@ def uploading(server, s3, bucket):
         yield connection
 
 
+<<<<<<< HEAD
 @pytest.mark.parametrize("field", [
     ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("é", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B"),
 ], ids=ascii)
@@ -104,6 +105,8 @@ def test_a_malformed_field_fails_only_its_own_call(server, field):
         assert connection.response(3)
 
 
+=======
+>>>>>>> parent of 907d6c51 (Check a gRPC request's fields in one pass)
 def test_an_upload_ends_while_a_download_fills_the_socket(uploading, s3, bucket):
     message = encoded(messages.UploadObjectRequest(data=bytes(40_000)))
     uploading.send(data(UPLOAD, message[:-1]))

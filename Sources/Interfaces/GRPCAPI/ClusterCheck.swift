@@ -14,6 +14,11 @@ extension MetadataService {
             return GRPCStatus(.unavailable, "This node has not joined a cluster yet.").with(
                 reason: "ServiceUnavailable", domain: GRPCStatus.domain)
         }
+        // A move costs a client its locks, so the remains of an old site must not attract it.
+        if coordinator.engine.publication.isCutOff {
+            return GRPCStatus(.unavailable, "This node does not belong to cluster \(meant), and has no quorum.").with(
+                reason: "ServiceUnavailable", domain: GRPCStatus.domain)
+        }
         // A client must not move to a cluster that does not know its keys.
         if account(of: context) == nil {
             do throws(S3Error) { _ = try caller(context) } catch { return GRPCStatus(error) }

@@ -18,11 +18,9 @@ package struct GRPCRequestHead {
     package init(_ headers: HPACKHeaders) throws(Refusal) {
         var isPOST = false
         var isGRPC = false
-        var pathCount = 0
         for (name, value, _) in headers {
-            guard Self.isField(name, value) else { throw .http(status: "400") }
             switch name.utf8.count {
-            case 5 where name == ":path": (path, pathCount) = (value, pathCount + 1)
+            case 5 where name == ":path": path = value
             case 7 where name == ":method": isPOST = value == "POST"
             case 12 where name == "content-type": isGRPC = Self.isGRPC(value)
             case 12 where name == "grpc-timeout":
@@ -34,26 +32,8 @@ package struct GRPCRequestHead {
             default: break
             }
         }
-        // With two, a proxy or a log could take the call for another one.
-        guard pathCount == 1 else { throw .http(status: "400") }
         guard isPOST else { throw .http(status: "405") }
         guard isGRPC else { throw .http(status: "415") }
-    }
-
-    /// The characters that RFC 9113, section 8.2.1, allows.
-    private static func isField(_ name: String, _ value: String) -> Bool {
-        let nameBytes = name.utf8.span
-        for index in nameBytes.indices {
-            let byte = nameBytes[index]
-            if byte <= 0x20 || byte >= 0x7F || byte &- UInt8(ascii: "A") < 26 { return false }
-            if byte == UInt8(ascii: ":"), index > 0 { return false }
-        }
-        let valueBytes = value.utf8.span
-        for index in valueBytes.indices {
-            let byte = valueBytes[index]
-            if byte == 0 || byte == 0x0A || byte == 0x0D { return false }
-        }
-        return !nameBytes.isEmpty
     }
 
     /// `application/grpc`, also with the format of the messages and with parameters. There is no other format than protobuf's.

@@ -75,8 +75,6 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
             HTTP2Setting(parameter: .maxHeaderListSize, value: limits.headersByteCountMax),
             HTTP2Setting(parameter: .initialWindowSize, value: limits.streamWindowByteCount),
         ]
-        // `GRPCRequestHead` checks the fields of requests, at a fraction of the cost.
-        settings.headerBlockValidation = .disabled
         // What a client still sends of streams that were reset for it must not end the connection.
         settings.maximumRecentlyResetStreams = limits.callCountMaxPerConnection
         settings.maximumBufferedControlFrames = 10 * limits.callCountMaxPerConnection
