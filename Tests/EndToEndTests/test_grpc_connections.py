@@ -8,7 +8,7 @@ import time
 import pytest
 from support.rpc import Store, messages
 
-DATA, HEADERS, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 4, 6, 7, 8
+DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 UPLOAD, OTHER = 1, 3
 
@@ -90,23 +90,19 @@ def uploading(server, s3, bucket):
         yield connection
 
 
-<<<<<<< HEAD
 @pytest.mark.parametrize("field", [
-    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("é", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B"),
+    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B"), (":method", "POST"),
 ], ids=ascii)
 def test_a_malformed_field_fails_only_its_own_call(server, field):
     with Connection(server) as connection:
         connection.metadata.insert(0, field)
         connection.open(1, "GetFeatures")
-        # `:status: 400` is entry 12 of HPACK's static table.
-        assert connection.expect(HEADERS, END_HEADERS | END_STREAM, 1)[0] == 0x80 | 12
+        assert connection.expect(RST_STREAM, 0, 1) == (1).to_bytes(4)  # PROTOCOL_ERROR
         connection.metadata[0] = ("a-b_c.1", "b\t C")
         connection.open(3, "GetFeatures")
         assert connection.response(3)
 
 
-=======
->>>>>>> parent of 907d6c51 (Check a gRPC request's fields in one pass)
 def test_an_upload_ends_while_a_download_fills_the_socket(uploading, s3, bucket):
     message = encoded(messages.UploadObjectRequest(data=bytes(40_000)))
     uploading.send(data(UPLOAD, message[:-1]))
