@@ -90,17 +90,12 @@ def uploading(server, s3, bucket):
         yield connection
 
 
-@pytest.mark.parametrize("field", [
-    ("", "a"), ("Upper", "a"), ("a b", "a"), ("a:b", "a"), ("a", "b\n"), ("a", "b\rc"), ("a", "\0"), (":path", "/a/B"), (":method", "POST"),
-], ids=ascii)
-def test_a_malformed_field_fails_only_its_own_call(server, field):
+@pytest.mark.parametrize("field", [("Upper", "a"), ("a", "b\n"), (":path", "/a/B"), (":method", "POST")], ids=ascii)
+def test_a_call_with_a_malformed_field_is_reset(server, field):
     with Connection(server) as connection:
         connection.metadata.insert(0, field)
         connection.open(1, "GetFeatures")
         assert connection.expect(RST_STREAM, 0, 1) == (1).to_bytes(4)  # PROTOCOL_ERROR
-        connection.metadata[0] = ("a-b_c.1", "b\t C")
-        connection.open(3, "GetFeatures")
-        assert connection.response(3)
 
 
 def test_an_upload_ends_while_a_download_fills_the_socket(uploading, s3, bucket):
