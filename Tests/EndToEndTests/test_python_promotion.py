@@ -37,6 +37,10 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
         cluster.proxy.apply([{"from": source, "to": target, "hold": True} for source, target in links])
         lock = learner.lock("docs", "l", ttl=600)
         assert lock.acquire()
+        stranger = Store(new.grpc_address)
+        stranger.metadata.append(("x-rustfs-cluster-id", "7"))
+        with stranger.channel:
+            wait_until(lambda: failure(stranger.ListBuckets)[1] == "ServiceUnavailable", 60, "a node without a quorum attracts nobody")
         watch = learner.watch("docs", prefixes="stale")
         promote_when_possible(new, str(new.number))
 
