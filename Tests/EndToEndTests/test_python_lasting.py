@@ -117,6 +117,32 @@ def test_a_standby_waits_through_an_outage(relay, client, bucket, pool):
         pool.submit(stranger.lock(bucket, "l").acquire).result(60)
 
 
+def test_a_standby_waits_through_an_outage_after_a_move(scripted, pool):
+    node = scripted()
+    node.belong("old", [node])
+    with connect(node, timeout=0.2) as client:
+        wait_until(lambda: client.get_bucket("b", timeout=60) and client._nodes.members.current.cluster_id, 60, "the cluster is known")
+        node.belong("new", [node])
+        wait_until(lambda: client._nodes.members.move_count, 60, "the move")
+        node.is_down = True
+        standby = pool.submit(client.lock("b", "l").acquire)
+        with pytest.raises(TimeoutError):
+            standby.result(1)
+
+
+def test_a_client_returns_to_its_cluster_from_a_single_node(scripted, server, bucket):
+    node = scripted()
+    node.belong("7", [node])
+    with connect(node, server, discover=False) as client:
+        members = client._nodes.members
+        assert client._nodes.supports("coordination", 60)
+        node.is_down = True
+        assert client.get_bucket(bucket) and members.move_count == 1
+        node.is_down = False
+        assert client._nodes.has("coordination", members.nodes[0], 60)
+        assert members.current.cluster_id == "7"
+
+
 def test_held_locks_share_their_threads_and_notice_a_loss(client, bucket):
     earlier, lease = set(threading.enumerate()), client.lease(600)
     locks = [client.lock(bucket, f"shard-{number}", lease=lease) for number in range(105)]

@@ -53,6 +53,10 @@ impl Cluster {
             self.former_ids.insert(former);
             (self.stay, self.refusals) = (watch::channel(()).0, None);
         }
+        // At a single node, calls name no cluster, so no refusal would ever lead back to a former one.
+        if id.is_empty() {
+            self.former_ids.clear();
+        }
         true
     }
 }

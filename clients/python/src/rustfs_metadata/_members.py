@@ -126,7 +126,8 @@ class Members:
                     node.cluster_id = cluster_id
                 self._cluster_id = cluster_id
                 return
-            self._former_ids.add(self._cluster_id)
+            # At a single node, calls name no cluster, so no refusal would ever lead back to a former one.
+            self._former_ids = {*self._former_ids, self._cluster_id} if cluster_id else set()
             for node in list(self._opened):
                 node.close()
             self.move_count += 1

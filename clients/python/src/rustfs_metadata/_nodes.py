@@ -91,6 +91,10 @@ class Nodes:
         """A node has said that the cluster has leases and request ids."""
         return "coordination" in self._features
 
+    @property
+    def has_reached_cluster(self) -> bool:
+        return self.is_coordinated or self.members.move_count > 0
+
     def close(self) -> None:
         self.closed.set()
         self.members.close()

@@ -129,11 +129,11 @@ class _Contender:
             except (Unavailable, OutcomeUnknown):
                 seconds_to_leave = 0
                 # A client that has never reached its cluster probably has the wrong endpoints.
-                if now() >= deadline or not self._nodes.is_coordinated or self._nodes.closed.wait(PAUSE_SECONDS):
+                if now() >= deadline or not self._nodes.has_reached_cluster or self._nodes.closed.wait(PAUSE_SECONDS):
                     raise
             except Unauthenticated:
                 seconds_to_leave = 0
-                if now() >= deadline or not self._nodes.is_coordinated or not new_keys.pause():
+                if now() >= deadline or not self._nodes.has_reached_cluster or not new_keys.pause():
                     raise
             finally:
                 if not has_won:
