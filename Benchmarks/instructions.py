@@ -218,7 +218,7 @@ def read_dump(path, costs, within, all_calls=None):
 
     With `within`, only the functions that it matches count, with all that they call. `all_calls` receives the caller, the callee, the
     number of calls and their instructions for each call site."""
-    names, function, callee, calls, ticks = {}, None, None, 0, 0
+    names, function, callee, calls, ticks = {}, None, None, None, 0
     with open(path, errors="replace") as lines:
         for line in lines:
             kind, _, rest = line.strip().partition("=")
@@ -234,18 +234,20 @@ def read_dump(path, costs, within, all_calls=None):
                 calls = int(rest.split()[0])
             elif re.match(r"[0-9+*-]", line):
                 instructions = int(line.partition(" ")[2].strip() or 0)
-                # After `calls` the line says what the callee took.
-                if calls and all_calls is not None:
+                if calls is None:
+                    if not within:
+                        costs[function] += instructions
+                    continue
+                # After `calls` the line says what the callee took. There are 0 calls if it was already running when counting began.
+                if all_calls is not None:
                     all_calls.append((function, callee, calls, instructions))
-                if calls and TICK in callee:
+                if TICK in callee:
                     ticks += calls
-                elif calls and BY_CHANCE.match(callee):
+                elif BY_CHANCE.match(callee):
                     costs["left out"] -= instructions
-                elif not calls and not within:
-                    costs[function] += instructions
-                elif calls and within and within.match(callee) and not within.match(function):
+                elif within and within.match(callee) and not within.match(function):
                     costs[callee] += instructions
-                calls = 0
+                calls = None
     return ticks
 
 
