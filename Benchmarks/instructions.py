@@ -53,8 +53,6 @@ TOLERANCE = 0.03
 ROUNDS = 3
 # Long enough to hold several runs of the work that a node does once a second.
 IDLE_SECONDS = 3
-# A tick comes 10 ms after the last one has ended.
-IDLE_TICKS_PER_SECOND = 85
 # Of the functions that a request runs, the share that the profile may lack.
 UNLISTED_MAX = 0.1
 
@@ -121,39 +119,67 @@ class CountedCluster:
         return set(re.findall(r"^[0-9a-f]+ [TtWw] (\S+)$", lines, re.MULTILINE))
 
     def record(self, run):
-        """What `run()` returns, how long it took, and callgrind's files, which the caller deletes."""
+        """What `run()` returns, and callgrind's files, which the caller deletes."""
         self.control("--zero")
-        begin = time.monotonic()
         result = run()
-        seconds = time.monotonic() - begin
         self.control("--dump")
-        return result, seconds, [path for path in self.directory.glob("count-*.*") if path.suffix[1:].isdigit()]
+        return result, [path for path in self.directory.glob("count-*.*") if path.suffix[1:].isdigit()]
 
-    def count(self, run, within=None):
-        """What `run()` returns, the instructions meanwhile by function, and how many seconds of idle work are among them."""
-        result, seconds, dumps = self.record(run)
-        functions, ticks = collections.Counter(), 0
+    def count(self, run):
+        """What `run()` returns, and the instructions of all nodes meanwhile by function."""
+        result, dumps = self.record(run)
+        functions = collections.Counter()
         for path in dumps:
-            ticks += read_dump(path, functions, within)
+            read_dump(path, functions)
             path.unlink()
-        # About half of what an idle node does comes with its ticks, which fall behind under load. The other half follows the clock.
-        return result, functions, (ticks / IDLE_TICKS_PER_SECOND + seconds) / 2
+        return result, functions
 
-    @functools.cached_property
-    def idle(self) -> dict[str, float]:
-        """The instructions of a second without requests, by function."""
+    def sample(self, run):
+        requests, (path,) = self.record(run)
+        functions, applying, ticks, tasks = collections.Counter(), collections.Counter(), 0, 0
+        for caller, callee, count, cost in read_dump(path, functions):
+            if APPLYING.match(callee) and not APPLYING.match(caller):
+                applying[callee] += cost
+            elif BY_CHANCE.match(callee):
+                functions["left out"] -= cost
+                applying["left out"] -= cost
+            elif RECLAIMING.match(callee):
+                functions["left out"] -= cost
+            elif TICK in callee:
+                ticks += count
+            elif PERIODIC_TASK.match(callee):
+                tasks += count
+        path.unlink()
+        return Sample(requests, functions, applying, ticks, tasks)
+
+    def loads(self):
+        """By row. Each takes the number of the round, runs some requests and returns how many."""
+
+        def put(number):
+            # One after the other: together they would share more of the work on a machine that is idle.
+            return load("put", self.port, connections=1, keys=300, prefix=f"{number + 1}-", size=256, seconds=600)["all_requests"]
+
+        def get(_):
+            return load("get", self.port, keys=KEYS, passes=1, warm_up=0, seconds=600)["all_requests"]
+
+        def list_pages(_):
+            return sum(1 for _ in range(20) if self.client.request("GET", f"/{BUCKET}", "list-type=2&max-keys=1000"))
+
+        return {"get": get, "put": put, "list": list_pages}
+
+    def costs(self):
+        """Yields the name of each row and its cost by function, in the median round."""
+        idles = [self.sample(lambda: time.sleep(IDLE_SECONDS)) for _ in range(ROUNDS)]
+        if not all(idle.ticks and idle.tasks for idle in idles):
+            sys.exit("No function that ran matches TICK or PERIODIC_TASK in Benchmarks/instructions.py. Was it renamed?")
         # Work that happens only once would be taken off many times over, so the quietest sample counts.
-        samples = [self.count(lambda: time.sleep(IDLE_SECONDS)) for _ in range(ROUNDS)]
-        _, functions, seconds = min(samples, key=lambda sample: sum(sample[1].values()) / sample[2])
-        return {function: count / seconds for function, count in functions.items()}
-
-    def cost(self, run, within=None):
-        """What one of the requests costs that `run()` counts, by function. What the node does anyway is taken off."""
-        idle = {} if within else self.idle
-        requests, functions, seconds = self.count(run, within)
-        for function, count in idle.items():
-            functions[function] -= count * seconds
-        return {function: count / requests for function, count in functions.items()}
+        idle = min(idles, key=lambda idle: total(idle.functions) / idle.ticks)
+        for name, run in self.loads().items():
+            samples = [self.sample(functools.partial(run, number)) for number in range(ROUNDS)]
+            yield name, median(without_idle_work(sample, idle) for sample in samples)
+            if name.endswith("put"):
+                applying = ({function: count / each.requests for function, count in each.applying.items()} for each in samples)
+                yield name.replace("put", "apply"), median(applying)
 
 
 Sample = collections.namedtuple("Sample", "requests functions applying ticks tasks")
@@ -167,39 +193,16 @@ class FullNode(CountedCluster):
     def __init__(self, directory):
         super().__init__(directory, make=ConfiguredCluster)
 
-    def send(self, kind, prefix, keys=FULL_KEYS):
-        options = {"connections": 1, "keys": keys, "passes": 2, "prefix": prefix, "size": 256, "warm_up": 0, "seconds": 600}
+    def send(self, kind, name, keys=FULL_KEYS):
+        options = {"connections": 1, "keys": keys, "passes": 2, "prefix": f"{name}-", "size": 256, "warm_up": 0, "seconds": 600}
         return load(kind, self.port, **options, **self.cluster.caller)["all_requests"]
 
     def fill(self):
         for kind in ("put", "get"):
-            self.send(kind, "warm-", keys=20)
+            self.send(kind, "warm", keys=20)
 
-    def sample(self, run, *arguments):
-        requests, _, (path,) = self.record(lambda: run(*arguments))
-        functions, applying, calls, tasks = collections.Counter(), collections.Counter(), [], 0
-        ticks = read_dump(path, functions, None, calls)
-        path.unlink()
-        for caller, callee, count, cost in calls:
-            if APPLYING.match(callee) and not APPLYING.match(caller):
-                applying[callee] += cost
-            elif RECLAIMING.match(callee):
-                functions["left out"] -= cost
-            elif PERIODIC_TASK.match(callee):
-                tasks += count
-        if not ticks or not tasks:
-            sys.exit("No function that ran matches TICK or PERIODIC_TASK in Benchmarks/instructions.py. Was it renamed?")
-        return Sample(requests, functions, applying, ticks, tasks)
-
-    def costs(self):
-        """The cost of each row by function, in its median round."""
-        rounds = []
-        for number in range(ROUNDS):
-            put, get = (self.sample(self.send, kind, f"{number}-") for kind in ("put", "get"))
-            idle = self.sample(time.sleep, 2)
-            applying = {function: count / put.requests for function, count in put.applying.items()}
-            rounds.append((without_idle_work(get, idle), without_idle_work(put, idle), applying))
-        return {name: sorted(costs, key=total)[ROUNDS // 2] for name, costs in zip(FULL_ROWS, zip(*rounds))}
+    def loads(self):
+        return {f"full-{kind}": functools.partial(self.send, kind) for kind in ("put", "get")}
 
 
 def without_idle_work(sample, idle):
@@ -213,12 +216,15 @@ def total(cost):
     return sum(cost.values())
 
 
-def read_dump(path, costs, within, all_calls=None):
-    """Adds the instructions of each function in a file of callgrind's, without those of the functions it called; returns the ticks.
+def median(costs):
+    return sorted(costs, key=total)[ROUNDS // 2]
 
-    With `within`, only the functions that it matches count, with all that they call. `all_calls` receives the caller, the callee, the
-    number of calls and their instructions for each call site."""
-    names, function, callee, calls, ticks = {}, None, None, None, 0
+
+def read_dump(path, costs):
+    """Adds the instructions of each function in a file of callgrind's, without those of the functions it called.
+
+    Returns the caller, the callee, the number of calls and their instructions for each call site."""
+    names, function, callee, calls, sites = {}, None, None, None, []
     with open(path, errors="replace") as lines:
         for line in lines:
             kind, _, rest = line.strip().partition("=")
@@ -234,21 +240,13 @@ def read_dump(path, costs, within, all_calls=None):
                 calls = int(rest.split()[0])
             elif re.match(r"[0-9+*-]", line):
                 instructions = int(line.partition(" ")[2].strip() or 0)
-                if calls is None:
-                    if not within:
-                        costs[function] += instructions
-                    continue
                 # After `calls` the line says what the callee took. There are 0 calls if it was already running when counting began.
-                if all_calls is not None:
-                    all_calls.append((function, callee, calls, instructions))
-                if TICK in callee:
-                    ticks += calls
-                elif BY_CHANCE.match(callee):
-                    costs["left out"] -= instructions
-                elif within and within.match(callee) and not within.match(function):
-                    costs[callee] += instructions
+                if calls is None:
+                    costs[function] += instructions
+                else:
+                    sites.append((function, callee, calls, instructions))
                 calls = None
-    return ticks
+    return sites
 
 
 def demangled(names):
@@ -260,38 +258,12 @@ def demangled(names):
     return text.splitlines()
 
 
-def paths(node):
-    """What is counted: each runs some requests, and returns how many."""
-    number = 0
-
-    def put():
-        nonlocal number
-        number += 1
-        # One after the other: together they would share more of the work on a machine that is idle.
-        options = {"connections": 1, "keys": 300, "prefix": f"{number}-", "size": 256, "seconds": 600}
-        return load("put", node.port, **options)["all_requests"]
-
-    def get():
-        return load("get", node.port, keys=KEYS, passes=1, warm_up=0, seconds=600)["all_requests"]
-
-    def list_pages():
-        query = "list-type=2&max-keys=1000"
-        return sum(1 for _ in range(20) if node.client.request("GET", f"/{BUCKET}", query))
-
-    return {"get": get, "put": put, "apply": put, "list": list_pages}
-
-
 def rows(directory, names):
     """Yields the name of each row, its cost by function, and the node that was measured."""
-    if set(names) & set(PLAIN_ROWS):
-        with CountedCluster(directory) as node:
-            for name, run in paths(node).items():
-                if name in names:
-                    # Whatever comes between can only add to a count.
-                    yield name, min((node.cost(run, APPLYING if name == "apply" else None) for _ in range(ROUNDS)), key=total), node
-    if set(names) & set(FULL_ROWS):
-        with FullNode(directory) as node:
-            yield from ((name, cost, node) for name, cost in node.costs().items() if name in names)
+    for make, measured in ((CountedCluster, PLAIN_ROWS), (FullNode, FULL_ROWS)):
+        if set(names) & set(measured):
+            with make(directory) as node:
+                yield from ((name, cost, node) for name, cost in node.costs() if name in names)
 
 
 def profiled_functions():

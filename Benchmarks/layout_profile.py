@@ -89,7 +89,7 @@ def hot_functions(directory):
     hot = set()
     with CountedCluster(directory, nodes=3, make=MixedCluster) as cluster:
         for run in loads(cluster.cluster, 1):
-            requests, functions, _ = cluster.count(run)
+            requests, functions = cluster.count(run)
             counts = collections.Counter()
             for function, count in functions.items():
                 # The depth of a recursion follows the name.
