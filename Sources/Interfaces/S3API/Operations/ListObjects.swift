@@ -186,6 +186,10 @@ extension XMLWriter {
 
 extension OutputSpan<UInt8> {
     fileprivate mutating func append(_ algorithm: ChecksumAlgorithm?, _ kind: ObjectChecksum.Kind?) {
+        // What an object gets if its client asks for nothing else.
+        if case .crc64nvme? = algorithm, case .fullObject? = kind {
+            return append("<ChecksumAlgorithm>CRC64NVME</ChecksumAlgorithm><ChecksumType>FULL_OBJECT</ChecksumType>")
+        }
         if let algorithm {
             append("<ChecksumAlgorithm>")
             append(copying: algorithm.name)
