@@ -119,7 +119,7 @@ final class Applier: Sendable {
                 batch.count == entries.count, let report = try? next.machine.apply(batch, in: transaction, for: proposer),
                 report.effects.isEmpty, (try? commit(transaction, of: report, next)) != nil
             else { return nil }
-            state = next
+            swap(&state, &next)
             return report
         }
         guard case let report?? = report else { return nil }
