@@ -78,7 +78,8 @@ package enum ChecksumHasher: Sendable {
     }
 
     private static func bigEndian(_ value: some FixedWidthInteger) -> [UInt8] {
-        stride(from: value.bitWidth - 8, through: 0, by: -8).map { UInt8(truncatingIfNeeded: value >> $0) }
+        // The bytes are copied during the call.
+        unsafe withUnsafeBytes(of: value.bigEndian) { unsafe [UInt8]($0) }
     }
 }
 

@@ -27,13 +27,19 @@ package struct ContentHasher: Sendable {
     }
 
     package var etag: EntityTag? {
-        md5.map { EntityTag(md5: Array($0.finalize())) }
+        md5Digest.map { EntityTag(md5: $0) }
+    }
+
+    private var md5Digest: [UInt8]? {
+        guard let digest = md5?.finalize() else { return nil }
+        // The bytes are copied during the call. As a sequence, the digest would hand them out one by one.
+        return unsafe digest.withUnsafeBytes { unsafe [UInt8]($0) }
     }
 
     /// For a hasher of the MD5 and the CRC64NVME: the digests of a body for which the client asked for no checksum.
     package var defaultDigests: S3BodyDigests {
         let crc64 = checksum?.digest.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        return S3BodyDigests(md5: md5.map { Array($0.finalize()) } ?? [], checksum: nil, crc64: crc64)
+        return S3BodyDigests(md5: md5Digest ?? [], checksum: nil, crc64: crc64)
     }
 
     package var objectChecksum: ObjectChecksum? {
