@@ -30,7 +30,8 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
     fill(cluster)
     with contextlib.ExitStack() as stack:
         learner, fixed = stack.enter_context(connect(new)), stack.enter_context(connect(new, discover=False))
-        both = stack.enter_context(connect(new, old, discover=False, failover_timeout=60))
+        both, reader = (stack.enter_context(connect(new, old, discover=False, failover_timeout=60)) for _ in range(2))
+        reader.get_bucket("docs")
         wait_until(lambda: learner.get_bucket("docs") and len(learner.endpoints) == 3, 60, "the members are learned")
         leases = [each.lease(600) for each in (fixed, both)]
         links = [link for node in cluster.nodes for link in ((new.number, node.number), (node.number, new.number))]
@@ -52,6 +53,7 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
         for number, client in enumerate((learner, fixed, both)):
             client.put_object("docs", f"k{number}", b"")
             assert [request(node, "GET", f"/docs/k{number}").status for node in (old, new)] == [404, 200]
+        assert reader.get_object("docs", "k0").body == b""
         for lease in leases:
             with pytest.raises(r.LeaseLost, match="another cluster"):
                 lease.check()
@@ -62,5 +64,7 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster, monkeypatch):
         with pytest.raises((r.Unavailable, r.OutcomeUnknown)):
             both.put_object("docs", "astray", b"", timeout=0.5)
         assert request(old, "GET", "/docs/astray").status == 404
+        with pytest.raises(r.Unavailable):
+            reader.get_object("docs", "k0", timeout=0.5)
         monkeypatch.setattr(_members, "_RETURN_FAILOVERS", 0.025)
         assert both.get_object("docs", "stale").body == b""

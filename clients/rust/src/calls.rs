@@ -209,10 +209,12 @@ impl Attempts<'_> {
     async fn at_node(&mut self, visit: &mut Visit<'_>, request: &mut Request, credentials: &Credentials) -> Result<Response> {
         let (client, endpoint) = (self.client, visit.endpoint);
         let channel = within(self.deadline, endpoint, client.shared.transport.channel(endpoint)).await.map_err(Error::without_effect)?;
-        let is_member = client.nodes().is_member(endpoint, channel.is_checked().load(Relaxed));
+        let is_checked = channel.is_checked().load(Relaxed);
+        let is_member = client.nodes().is_member(endpoint, is_checked);
+        let lacks_cluster = !is_checked && client.nodes().must_ask_for_cluster();
         let needs = request.needs;
         let missing = || needs.filter(|&feature| !client.nodes().has(feature));
-        if !is_member || missing().is_some() {
+        if !is_member || lacks_cluster || missing().is_some() {
             let features = match Box::pin(self.exchange(endpoint, &channel, &mut Request::features(), credentials)).await {
                 Ok(response) => response.first()?,
                 Err(error) if !is_member => return Err(error.with_kind(ErrorKind::Unavailable)),

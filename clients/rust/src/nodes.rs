@@ -73,6 +73,11 @@ impl Nodes {
         self.endpoints[self.current].clone()
     }
 
+    /// Without the task that learns members, a client that only reads would never learn its cluster, and could fail over to another one.
+    pub fn must_ask_for_cluster(&self) -> bool {
+        self.cluster.id.is_empty() && self.configured_count > 1 && !self.learns_members()
+    }
+
     pub fn is_configured(&self, endpoint: &Arc<str>) -> bool {
         self.endpoints[..self.configured_count].contains(endpoint)
     }

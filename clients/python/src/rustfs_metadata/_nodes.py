@@ -77,6 +77,8 @@ class Nodes:
         self.keys = keys
         self._features: set[str] = set()
         self._features_expire = 0.0
+        # Without surveys, a client that only reads would never learn its cluster, and could fail over to another one.
+        self._asks_first = discover is False and len(endpoints) > 1
         alarms = Alarms()
         self.members = Members(
             endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
@@ -84,7 +86,7 @@ class Nodes:
         self.members.on_move.append(weakref.WeakMethod(self._forget_features))
 
     def _forget_features(self) -> None:
-        self._features, self._features_expire = set(), 0.0
+        self._features, self._features_expire, self._asks_first = set(), 0.0, False
 
     @property
     def is_coordinated(self) -> bool:
@@ -193,7 +195,7 @@ class Nodes:
             return rest
         began, feature = now(), new_feature(request)
         # The answer also names the cluster, which a watch must not outlast.
-        if feature or ((wants_id or isinstance(request, m.WatchRequest)) and began >= self._features_expire):
+        if feature or ((wants_id or self._asks_first or isinstance(request, m.WatchRequest)) and began >= self._features_expire):
             if not self.has("coordination", node, rest) and feature:
                 raise _unsupported(feature, 11)
         return max(0.0, rest - (now() - began))

@@ -12,6 +12,8 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     let hasty = fixed(&[new, old]).failover_timeout(SECOND / 2).build()?;
     learner.create_bucket("split").await?;
     hasty.put_object("split", "before", "".into(), default()).await?;
+    let reader = fixed(&[new, old]).failover_timeout(60 * SECOND).build()?;
+    keys(&reader, "split").await?;
     let inherited = both.grant_lease(600 * SECOND).await?;
     until(|| learner.endpoints().len() == 3).await;
     ask(&format!("cut {new}")).await;
@@ -26,9 +28,11 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     assert_eq!(keys(&both, "split").await?, ["before", "learner"]);
     assert!(!inherited.is_held());
     keys(&hasty, "split").await?;
+    keys(&reader, "split").await?;
 
     ask(&format!("kill {new}")).await;
     assert!(both.with_timeout(SECOND / 2).put_object("split", "astray", "".into(), default()).await.is_err());
+    assert!(keys(&reader.with_timeout(SECOND / 2), "split").await.is_err());
     assert_eq!(keys(&hasty, "split").await?, ["before", "stale"]);
     Ok(())
 }
