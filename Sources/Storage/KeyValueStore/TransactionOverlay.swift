@@ -48,8 +48,6 @@ struct TransactionOverlay {
     /// What a batch of a busy node has.
     private static let initialWriteCount = 32
     private static let initialByteCount = 28 << 10
-    /// For a batch that outgrows the initial size, as one of transactions does.
-    private static let grownByteCount = 224 << 10
 
     /// Of the committed state: writes of the same batch that lie in one of them stay.
     var deletedRanges: [DeletedRange] = []
@@ -57,8 +55,6 @@ struct TransactionOverlay {
     private var families: [Family]
     /// Keys and values of all writes, until it `isOversized`.
     private var bytes: [UInt8] = []
-    /// Has the `filterBit` of every pending write, so that most reads need no search. A rollback leaves its bits set.
-    private var filter = [UInt64](repeating: 0, count: 128)
 
     init(familyCount: Int) {
         families = Array(repeating: Family(), count: familyCount)
@@ -84,9 +80,6 @@ struct TransactionOverlay {
         let byteCount = unsafe key.count + (value?.count ?? 0)
         workByteCount &+= TransactionWork.accessByteCount &+ byteCount
         if isOversized { return unsafe replace(value, for: key, in: family) }
-        if start + byteCount > bytes.capacity, start + byteCount <= Self.grownByteCount {
-            bytes.reserveCapacity(Self.grownByteCount)
-        }
         bytes.append(addingCapacity: byteCount) { room in
             unsafe room.withUnsafeMutableBufferPointer { buffer, initializedCount in
                 // `copyMemory` stays within the room, which was made for the two.
@@ -102,8 +95,6 @@ struct TransactionOverlay {
             fingerprint: Self.fingerprint(key), key: start..<keyEnd, value: unsafe value.map { _ in keyEnd..<bytes.count })
         if families[family.index].writes.isEmpty { families[family.index].writes.reserveCapacity(Self.initialWriteCount) }
         families[family.index].writes.append(pending)
-        let bit = Self.filterBit(pending.fingerprint)
-        filter[bit.word] |= bit.mask
     }
 
     /// Keeps only a key's last write. One entry of an earlier release can rewrite the same few records ten million times.
@@ -125,11 +116,6 @@ struct TransactionOverlay {
             sum = ((sum ^ sum >> 32) &* 0x9E37_79B9_7F4A_7C15) &+ word
         }
         return sum
-    }
-
-    private static func filterBit(_ fingerprint: UInt64) -> (word: Int, mask: UInt64) {
-        let hash = (fingerprint ^ fingerprint >> 32) &* 0x9E37_79B9_7F4A_7C15
-        return (Int(hash >> 57), 1 << ((hash >> 51) & 63))
     }
 
     /// It counts the writes instead of holding them, because the next write would then copy them all.
@@ -190,9 +176,7 @@ struct TransactionOverlay {
         // An unknown family is an error that the committed state below reports.
         guard families.indices.contains(family.index) else { return nil }
         let (writes, fingerprint) = (families[family.index].writes, Self.fingerprint(key))
-        let bit = Self.filterBit(fingerprint)
-        let searched = filter[bit.word] & bit.mask == 0 ? 0..<0 : families[family.index].unsorted
-        for place in searched.reversed() where writes[place].fingerprint == fingerprint {
+        for place in families[family.index].unsorted.reversed() where writes[place].fingerprint == fingerprint {
             // The pointers do not outlive the comparison.
             let order = unsafe bytes[writes[place].key].withUnsafeBytes { other in
                 unsafe key.withUnsafeBytes { unsafe compareBytes($0, other) }
