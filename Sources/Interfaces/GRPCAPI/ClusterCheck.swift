@@ -14,8 +14,8 @@ extension MetadataService {
             return GRPCStatus(.unavailable, "This node has not joined a cluster yet.").with(
                 reason: "ServiceUnavailable", domain: GRPCStatus.domain)
         }
-        // A move costs a client its locks, so the remains of an old site must not attract it.
-        if coordinator.engine.publication.isCutOff {
+        // A move costs a client its locks, so the remains of an old site or an unfinished promotion must not attract it.
+        guard !coordinator.engine.publication.isCutOff, let epoch = coordinator.engine.publication.clusterEpoch else {
             return GRPCStatus(.unavailable, "This node does not belong to cluster \(meant), and has no quorum.").with(
                 reason: "ServiceUnavailable", domain: GRPCStatus.domain)
         }
@@ -25,6 +25,7 @@ extension MetadataService {
         }
         var metadata: [String: String] = [:]
         if let own { metadata["cluster_id"] = "\(own)" }
+        if !epoch.isEmpty { metadata["cluster_epoch"] = epoch }
         return GRPCStatus(.unavailable, "This node does not belong to cluster \(meant).").with(
             reason: "WrongCluster", domain: GRPCStatus.domain, metadata: metadata)
     }

@@ -74,8 +74,12 @@ extension MetadataService {
                 let isAvailable = try await coordinator.engine.hasCoordination()
                 let isUpgraded = engine.canStore(.storeCalls)
                 let directory = await coordinator.engine.leaderLink?.directory()
+                guard let epoch = coordinator.engine.publication.clusterEpoch else {
+                    throw EngineError(.unavailable, "the promotion or reinstatement of this cluster is not complete")
+                }
                 return .with {
                     if let directory { $0.describe(directory) }
+                    $0.clusterEpoch = epoch
                     $0.coordination = isAvailable
                     ($0.transactionEnds, $0.endBefore, $0.checkEmpty) = (isUpgraded, isUpgraded, isUpgraded)
                     ($0.versionedSetAttributes, $0.longEtags) = (isUpgraded, isUpgraded)

@@ -10,6 +10,7 @@ package final class EnginePublication: Sendable {
     private let isWithheld = Atomic<Bool>(false)
     private let lacksQuorum = Atomic<Bool>(false)
     private let clusterID = Atomic<UInt64>(0)
+    private let epoch = Mutex<String?>("")
 
     package init(_ view: EngineView) {
         current = Mutex(view)
@@ -42,6 +43,11 @@ package final class EnginePublication: Sendable {
     }
 
     package func join(cluster: UInt64) { clusterID.store(cluster, ordering: .relaxed) }
+
+    /// The `cluster_epoch` of `GetFeatures`. Nil during a promotion or a reinstatement, whose epoch may never count.
+    package var clusterEpoch: String? { epoch.withLock { $0 } }
+
+    package func setClusterEpoch(_ text: String?) { epoch.withLock { $0 = text } }
 
     /// Of the newest view, even if that is withheld; nil after `close`.
     package var applied: AppliedRecord? { current.withLock { $0?.applied } }

@@ -20,6 +20,20 @@ extension RaftNode {
             isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node can reach a quorum")
     }
 
+    /// The fields have a fixed width, so that clients can compare epochs as text.
+    static func epochForClients(of local: LocalNode) -> String? {
+        if local.isTentative || local.awaitsEpoch { return nil }
+        let epoch = local.topology.epoch
+        if epoch == .zero { return "" }
+        var text = ""
+        for number in [epoch.milliseconds, epoch.revision, epoch.random] {
+            let digits = String(number)
+            text += String(repeating: "0", count: 20 - digits.count)
+            text += digits
+        }
+        return text
+    }
+
     /// - Parameter endpoint: nil withdraws that of an earlier process.
     package func announce(endpoint: String?, usesTLS: Bool) {
         post(.event(.observed(.ownEndpoint(ClientEndpoint(address: Array((endpoint ?? "").utf8), usesTLS: usesTLS)))))

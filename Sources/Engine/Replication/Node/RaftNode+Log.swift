@@ -34,6 +34,7 @@ extension RaftNode {
     private func publishTopology() {
         let topology = replica.local.topology
         publishedTopology.withLock { $0 = topology }
+        publication.setClusterEpoch(RaftNode.epochForClients(of: replica.local))
         bodies.configure(BodyPeers(replica.local))
     }
 

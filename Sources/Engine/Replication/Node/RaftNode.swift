@@ -161,6 +161,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             hold: opened.bodies.hold, reserve: opened.bodies.reserve, threads: opened.bodies.threads,
             settings: opened.bodies.settings, logger: opened.configuration.logger)
         if let cluster = opened.replica.local.cluster { publication.join(cluster: cluster.rawValue) }
+        publication.setClusterEpoch(RaftNode.epochForClients(of: opened.replica.local))
         fetchThread.start()
         snapshotThread.start()
         removeReplacedStores()

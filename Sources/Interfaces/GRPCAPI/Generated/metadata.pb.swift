@@ -2454,6 +2454,10 @@ package nonisolated struct RPCGetFeaturesResponse: Sendable {
   /// The node that answers. 0 on a single node.
   package var nodeID: UInt64 = 0
 
+  /// Of two clusters, the one with the higher epoch supersedes the other. It has 60 decimal digits, so compare it as text. Empty,
+  /// and so the lowest, until the first promotion or reinstatement.
+  package var clusterEpoch: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -6539,7 +6543,7 @@ nonisolated extension RPCGetFeaturesRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFeaturesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0\u{3}transaction_ends\0\u{3}end_before\0\u{3}check_empty\0\u{3}versioned_set_attributes\0\u{3}long_etags\0\u{4}\u{4}cluster_id\0\u{1}members\0\u{3}node_id\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0\u{3}transaction_ends\0\u{3}end_before\0\u{3}check_empty\0\u{3}versioned_set_attributes\0\u{3}long_etags\0\u{4}\u{4}cluster_id\0\u{1}members\0\u{3}node_id\0\u{3}cluster_epoch\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6556,6 +6560,7 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
       case 10: try { try decoder.decodeSingularStringField(value: &self.clusterID) }()
       case 11: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
       case 12: try { try decoder.decodeSingularUInt64Field(value: &self.nodeID) }()
+      case 13: try { try decoder.decodeSingularStringField(value: &self.clusterEpoch) }()
       default: break
       }
     }
@@ -6589,6 +6594,9 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
     if self.nodeID != 0 {
       try visitor.visitSingularUInt64Field(value: self.nodeID, fieldNumber: 12)
     }
+    if !self.clusterEpoch.isEmpty {
+      try visitor.visitSingularStringField(value: self.clusterEpoch, fieldNumber: 13)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -6602,6 +6610,7 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
     if lhs.clusterID != rhs.clusterID {return false}
     if lhs.members != rhs.members {return false}
     if lhs.nodeID != rhs.nodeID {return false}
+    if lhs.clusterEpoch != rhs.clusterEpoch {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -1148,6 +1148,8 @@ pub struct GetFeaturesResponse {
     pub members: ::prost::alloc::vec::Vec<Member>,
     #[prost(uint64, tag = "12")]
     pub node_id: u64,
+    #[prost(string, tag = "13")]
+    pub cluster_epoch: ::prost::alloc::string::String,
 }
 #[allow(clippy::derive_partial_eq_without_eq)]
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -339,8 +339,9 @@ class GetFeaturesRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetFeaturesResponse(_message.Message):
-    __slots__ = ["check_empty", "cluster_id", "coordination", "end_before", "long_etags", "members", "node_id", "transaction_ends", "versioned_set_attributes"]
+    __slots__ = ["check_empty", "cluster_epoch", "cluster_id", "coordination", "end_before", "long_etags", "members", "node_id", "transaction_ends", "versioned_set_attributes"]
     CHECK_EMPTY_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_EPOCH_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     COORDINATION_FIELD_NUMBER: _ClassVar[int]
     END_BEFORE_FIELD_NUMBER: _ClassVar[int]
@@ -350,6 +351,7 @@ class GetFeaturesResponse(_message.Message):
     TRANSACTION_ENDS_FIELD_NUMBER: _ClassVar[int]
     VERSIONED_SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     check_empty: bool
+    cluster_epoch: str
     cluster_id: str
     coordination: bool
     end_before: bool
@@ -358,7 +360,7 @@ class GetFeaturesResponse(_message.Message):
     node_id: int
     transaction_ends: bool
     versioned_set_attributes: bool
-    def __init__(self, coordination: bool = ..., transaction_ends: bool = ..., end_before: bool = ..., check_empty: bool = ..., versioned_set_attributes: bool = ..., long_etags: bool = ..., cluster_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ...) -> None: ...
+    def __init__(self, coordination: bool = ..., transaction_ends: bool = ..., end_before: bool = ..., check_empty: bool = ..., versioned_set_attributes: bool = ..., long_etags: bool = ..., cluster_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., cluster_epoch: _Optional[str] = ...) -> None: ...
 
 class GetLeaseRequest(_message.Message):
     __slots__ = ["lease", "with_objects"]
