@@ -14,7 +14,7 @@ use crate::body::Upload;
 use crate::cluster::Stay;
 use crate::nodes::Feature;
 use crate::transport::{Call, Channel, Received};
-use crate::{Client, Credentials, Error, ErrorKind, Result};
+use crate::{proto, Client, Credentials, Error, ErrorKind, Result};
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(50);
 /// The cluster remembers a request id long enough for a retry that begins within this time.
@@ -116,9 +116,15 @@ impl Client {
         let credentials = attempts.credentials().await?;
         let channel = within(attempts.deadline, endpoint, self.shared.transport.channel(endpoint)).await?;
         let result = attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await;
-        if let Some(other) = result.as_ref().err().and_then(Error::other_cluster) {
-            self.nodes().follow(endpoint, other);
+        if let Some((id, epoch)) = result.as_ref().err().and_then(Error::other_cluster) {
+            let mut nodes = self.nodes();
+            // Only a newer cluster is a reason to leave a configured node that works.
+            if nodes.is_at_learned() || nodes.cluster.is_superseded_by(epoch) {
+                nodes.follow(endpoint, id, epoch);
+            }
         }
+        let features: proto::GetFeaturesResponse = result?.first()?;
+        self.nodes().cluster.note_epoch(&features.cluster_id, &features.cluster_epoch);
         Ok(())
     }
 
@@ -196,12 +202,8 @@ impl Attempts<'_> {
         let endpoint = self.client.nodes().current();
         let mut visit = Visit { client: self.client, endpoint: &endpoint, was_served: false };
         let result = self.at_node(&mut visit, request, credentials).await;
-        let mut nodes = self.client.nodes();
-        if visit.was_served {
-            nodes.cluster.note_answer();
-        } else if let Some(other) = result.as_ref().err().and_then(Error::other_cluster).filter(|_| nodes.is_configured(&endpoint)) {
-            nodes.cluster.note_refusal(other, Instant::now());
-            visit.was_served = nodes.follow(&endpoint, other);
+        if let Some((id, epoch)) = result.as_ref().err().and_then(Error::other_cluster) {
+            visit.was_served = self.client.nodes().follow(&endpoint, id, epoch);
         }
         result
     }

@@ -3,7 +3,6 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use crate::calls::{Mode, Request};
-use crate::cluster::Cluster;
 use crate::nodes::Nodes;
 use crate::task::Task;
 use crate::transport::{Http2, Transport};
@@ -102,11 +101,11 @@ impl Client {
     }
 
     async fn follow_promotions(shared: Weak<Shared>) {
-        loop {
+        for round in 0.. {
             tokio::time::sleep(Duration::from_secs(1)).await;
             let Some(shared) = shared.upgrade() else { return };
             let client = Self { timeout: shared.failover_timeout, shared };
-            let endpoints = client.nodes().abandoned();
+            let endpoints = client.nodes().due_for_check(round);
             for endpoint in endpoints {
                 // It is probably still down.
                 let _ = client.check_for_promotion(&endpoint).await;
@@ -190,7 +189,7 @@ impl Builder {
             Network::Tls(authorities) => (Box::new(Http2::new(failover_timeout).with_tls(authorities.as_deref())?), true),
             Network::Custom(transport, uses_tls) => (transport, uses_tls),
         };
-        let nodes = Mutex::new(Nodes::new(endpoints, learns_members, uses_tls, Cluster::new(failover_timeout))?);
+        let nodes = Mutex::new(Nodes::new(endpoints, learns_members, uses_tls)?);
         Ok(Client { shared: Arc::new(Shared { transport, credentials, failover_timeout, nodes, member_task: OnceLock::new() }), timeout })
     }
 }

@@ -75,9 +75,10 @@ impl Error {
         self.info.metadata.get("revision")?.parse().ok()
     }
 
-    /// The node's cluster, if the call named another one. It is empty for a single node.
-    pub(crate) fn other_cluster(&self) -> Option<&str> {
-        (self.code() == "WrongCluster").then(|| self.info.metadata.get("cluster_id").map_or("", String::as_str))
+    /// The id and the epoch of the node's cluster, if the call named another one. They are empty for a single node.
+    pub(crate) fn other_cluster(&self) -> Option<(&str, &str)> {
+        let field = |name| self.info.metadata.get(name).map_or("", String::as_str);
+        (self.code() == "WrongCluster").then(|| (field("cluster_id"), field("cluster_epoch")))
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {

@@ -40,7 +40,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    pub fn new(endpoints: Vec<String>, learns_members: Option<bool>, uses_tls: bool, cluster: Cluster) -> Result<Self> {
+    pub fn new(endpoints: Vec<String>, learns_members: Option<bool>, uses_tls: bool) -> Result<Self> {
         if endpoints.is_empty() {
             return Err(Error::invalid("at least one endpoint is required"));
         }
@@ -54,7 +54,7 @@ impl Nodes {
             current: 0,
             is_confirmed: false,
             features: Default::default(),
-            cluster,
+            cluster: Cluster::new(),
             learns_members,
             is_cluster_local: false,
             uses_tls,
@@ -104,7 +104,9 @@ impl Nodes {
     pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
         // An earlier release names no cluster.
         let names_cluster = !features.cluster_id.is_empty();
-        let is_ours = names_cluster && (*features.cluster_id == *self.cluster.id || self.follow(source, &features.cluster_id));
+        let (id, epoch) = (&*features.cluster_id, &*features.cluster_epoch);
+        self.cluster.note_epoch(id, epoch);
+        let is_ours = names_cluster && (*id == *self.cluster.id || self.follow(source, id, epoch));
         if !is_ours && (names_cluster || !self.is_configured(source)) {
             self.leave(source);
             return Err(Error::new(ErrorKind::Unavailable, format!("{source} belongs to another cluster")));
@@ -135,14 +137,19 @@ impl Nodes {
         Ok(())
     }
 
-    /// The configured endpoints, if the client has left them all for a learned one.
-    pub fn abandoned(&self) -> Vec<Arc<str>> {
-        self.endpoints[..if self.current < self.configured_count { 0 } else { self.configured_count }].to_vec()
+    pub fn is_at_learned(&self) -> bool {
+        self.current >= self.configured_count
+    }
+
+    /// The configured endpoints to ask for a promotion in this round. Having left them all makes one more likely.
+    pub fn due_for_check(&self, round: u64) -> Vec<Arc<str>> {
+        let is_due = self.is_at_learned() || round % 5 == 0 && self.configured_count > 1 && !self.cluster.id.is_empty();
+        self.endpoints[..if is_due { self.configured_count } else { 0 }].to_vec()
     }
 
     /// Moves to the cluster that a node has named, and returns whether it did. Only a configured node can say which cluster is ours.
-    pub fn follow(&mut self, source: &Arc<str>, cluster_id: &str) -> bool {
-        let has_moved = self.is_configured(source) && self.cluster.move_to(cluster_id);
+    pub fn follow(&mut self, source: &Arc<str>, cluster_id: &str, epoch: &str) -> bool {
+        let has_moved = self.is_configured(source) && self.cluster.move_to(cluster_id, epoch);
         if has_moved {
             self.endpoints.truncate(self.configured_count);
             self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);

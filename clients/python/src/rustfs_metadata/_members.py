@@ -19,8 +19,8 @@ from .errors import MetadataError
 # The pause between surveys doubles from the first to the second, and starts over when a node fails.
 _PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 1.0, 30.0
 _LEARNED_COUNT_MAX = 16
-# For this many failover timeouts, calls must find only a cluster that the client has left before it goes back there.
-_RETURN_FAILOVERS = 5
+# The longest pause while another given endpoint could be promoted.
+_PROMOTION_SECONDS = 5.0
 
 
 def _is_loopback(endpoint: str) -> bool:
@@ -39,14 +39,17 @@ def _aliases(endpoint: str) -> set[object]:
         return {endpoint}
 
 
+def _epoch(features: m.GetFeaturesResponse) -> int:
+    return int(features.cluster_epoch or 0)
+
+
 class Members:
     """Surveys run in the background, and add only members that have answered. So no call waits for one that a proxy hides."""
 
     def __init__(
         self, endpoints: Sequence[str], connect: Callable[[str, str, bool], Node], alarms: Alarms, has_tls: bool, discover: bool | None,
-        failover_timeout: float,
     ) -> None:
-        self._connect, self._alarms, self._has_tls, self._failover_timeout = connect, alarms, has_tls, failover_timeout
+        self._connect, self._alarms, self._has_tls = connect, alarms, has_tls
         self._discovers, self._may_go_direct = discover is not False, bool(discover)
         # Even the check of the cluster id carries the keys, and only TLS shows who has an address by now.
         self._may_leave_host = has_tls or bool(discover)
@@ -55,10 +58,7 @@ class Members:
         # A node that is no longer asked may still have calls.
         self._opened = weakref.WeakSet(self._given)
         self._lock = threading.RLock()
-        self._cluster_id = ""
-        self._former_ids: set[str] = set()
-        # The first and the last refusal by a former cluster since ours has answered.
-        self._refusals = -math.inf, -math.inf
+        self._cluster_id, self._epoch = "", 0
         # Taken before any other lock.
         self._moving = threading.RLock()
         self._is_closed = False
@@ -90,7 +90,6 @@ class Members:
 
     def note_answer(self) -> None:
         """Starts the surveys."""
-        self._refusals = -math.inf, -math.inf
         if self._due == math.inf and now() >= self._resumes:
             self._schedule(0)
 
@@ -98,36 +97,29 @@ class Members:
         """The surveys rest while no node names a cluster, as with a single node or an earlier release."""
         if not features.cluster_id:
             self._resumes = now() + _PAUSE_SECONDS_MAX
-        elif features.cluster_id not in self._former_ids:
-            self._follow(node, features.cluster_id)
+        else:
+            self._follow(node, features.cluster_id, _epoch(features))
             self.note_answer()
 
     def note_failure(self, node: Node, error: MetadataError) -> None:
         """Follows a given node that has refused a call because it is in another cluster."""
-        if (other := error._other_cluster) is None or node not in self._given:
-            return
-        if other in self._former_ids:
-            # An election must not send the client back to the old majority. But an operator may have reinstated that.
-            (first, last), time, patience = self._refusals, now(), _RETURN_FAILOVERS * self._failover_timeout
-            first = time if time - last > patience else first
-            self._refusals = first, time
-            if time - first < patience:
-                return
-        self._follow(node, other)
+        if error._other_cluster:
+            self._follow(node, *error._other_cluster)
 
-    def _follow(self, source: Node, cluster_id: str) -> None:
-        """Only an endpoint that the caller gave says which cluster is meant."""
+    def _follow(self, source: Node, cluster_id: str, epoch: int) -> None:
+        """Only an endpoint that the caller gave says which cluster is meant, and never one that ours supersedes."""
         with self._moving:
-            if self._is_closed or source not in self._given or cluster_id == self._cluster_id:
+            if cluster_id == self._cluster_id:
+                self._epoch = max(self._epoch, epoch)
                 return
-            self._former_ids.discard(cluster_id)
+            if self._is_closed or source not in self._given or epoch < self._epoch:
+                return
+            self._epoch = epoch
             if not self._cluster_id:
                 for node in self._given:
                     node.cluster_id = cluster_id
                 self._cluster_id = cluster_id
                 return
-            # At a single node, calls name no cluster, so no refusal would ever lead back to a former one.
-            self._former_ids = {*self._former_ids, self._cluster_id} if cluster_id else set()
             for node in list(self._opened):
                 node.close()
             self.move_count += 1
@@ -138,7 +130,7 @@ class Members:
             with self._lock:
                 self.current = given[self._given.index(source)]
                 self.nodes = self._given = given
-                self._cluster_id, self._opened, self._refusals = cluster_id, weakref.WeakSet(given), (-math.inf, -math.inf)
+                self._cluster_id, self._opened = cluster_id, weakref.WeakSet(given)
 
     def close(self) -> None:
         with self._moving, self._lock:
@@ -164,6 +156,8 @@ class Members:
                 self._schedule(self._pause)
                 # At a learned node, writes are lost for as long as a promotion goes unnoticed.
                 self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX if self.current in self._given else _PAUSE_SECONDS)
+                if len(self._given) > 1:
+                    self._pause = min(self._pause, _PROMOTION_SECONDS)
 
     def _survey(self) -> None:
         answers: dict[Node, m.GetFeaturesResponse] = {}
@@ -173,19 +167,23 @@ class Members:
                 try:
                     answers[node] = node.features()
                 except MetadataError as error:
-                    answers[node] = m.GetFeaturesResponse(cluster_id=error._other_cluster)
+                    other, epoch = error._other_cluster or ("", 0)
+                    answers[node] = m.GetFeaturesResponse(cluster_id=other, cluster_epoch=str(epoch))
             return answers[node]
 
         def is_ours(node: Node) -> bool:
             return bool(self._cluster_id) and ask(node).cluster_id == self._cluster_id
 
-        # A learned member only stands in for the given ones, so it is left as soon as one of those is in a new cluster.
         given, current = self._given, self.current
-        for node in given if current.is_learned else [current]:
-            if (found := ask(node).cluster_id) not in ("", self._cluster_id, *self._former_ids):
-                self._follow(node, found)
-                break
-        if given is not self._given or (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
+        # Our own epoch comes first, since a reinstatement raises it.
+        for node in dict.fromkeys([current, *given]):
+            found = ask(node)
+            # Only a newer cluster is a reason to leave a given node that works. A learned member just stands in for the given ones.
+            if found.cluster_id and (node is current or current.is_learned or _epoch(found) > self._epoch):
+                self._follow(node, found.cluster_id, _epoch(found))
+            if given is not self._given or not self._cluster_id:
+                return
+        if (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
             return
         learned = {node.endpoint: node for node in self.nodes if node.is_learned}
         named = self._candidates(ask(source).members)

@@ -82,7 +82,7 @@ class Nodes:
         alarms = Alarms()
         self.members = Members(
             endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
-            alarms, tls is not False, discover, failover_timeout)
+            alarms, tls is not False, discover)
         self.members.on_move.append(weakref.WeakMethod(self._forget_features))
 
     def _forget_features(self) -> None:

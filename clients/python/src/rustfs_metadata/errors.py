@@ -28,8 +28,8 @@ class MetadataError(Exception):
         """Which operation of a transaction was refused, counted from 0."""
         self.revision: int | None = None
         """After a failed condition: the object's current revision, or 0 if it does not exist. None if the node did not say."""
-        # Set if the node is in another cluster than the call named. Empty for a single node.
-        self._other_cluster: str | None = None
+        # Set if the node is in another cluster than the call named. Its id, which is empty for a single node, and its epoch.
+        self._other_cluster: tuple[str, int] | None = None
 
     def __str__(self) -> str:
         place = "" if self.operation is None else f" (operation {self.operation})"
@@ -144,7 +144,7 @@ def error_of(error: grpc.RpcError, *, is_read: bool = False) -> MetadataError:
     failure = kind(message, code=code, status=status, operation=numbers.get(b"operation"))
     failure.revision = numbers.get(b"revision")
     if code == "WrongCluster":
-        failure._other_cluster = str(numbers.get(b"cluster_id", ""))
+        failure._other_cluster = str(numbers.get(b"cluster_id", "")), numbers.get(b"cluster_epoch", 0)
     if isinstance(failure, ChangesExpired):
         failure.oldest_index = numbers.get(b"oldest_index")
     return failure

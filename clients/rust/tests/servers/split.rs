@@ -9,9 +9,8 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     let fixed = |nodes: &[&String]| Client::builder(nodes.to_vec(), root()).learn_members(false);
     let (learner, behind) = (Client::builder([new], root()).build()?, fixed(&[old]).build()?);
     let both = fixed(&[new, old]).failover_timeout(60 * SECOND).build()?;
-    let hasty = fixed(&[new, old]).failover_timeout(SECOND / 2).build()?;
     learner.create_bucket("split").await?;
-    hasty.put_object("split", "before", "".into(), default()).await?;
+    both.put_object("split", "before", "".into(), default()).await?;
     let reader = fixed(&[new, old]).failover_timeout(60 * SECOND).build()?;
     keys(&reader, "split").await?;
     let inherited = both.grant_lease(600 * SECOND).await?;
@@ -27,12 +26,23 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     learner.put_object("split", "learner", "".into(), default()).await?;
     assert_eq!(keys(&both, "split").await?, ["before", "learner"]);
     assert!(!inherited.is_held());
-    keys(&hasty, "split").await?;
+    let late = fixed(&[new, old]).build()?;
+    keys(&late, "split").await?;
+    let misled = Client::builder([old, new], root()).build()?;
+    keys(&misled, "split").await?;
+    let followed = async {
+        while !keys(&misled, "split").await.is_ok_and(|keys| keys == ["before", "learner"]) {
+            tokio::time::sleep(SECOND / 10).await;
+        }
+    };
+    tokio::time::timeout(60 * SECOND, followed).await.expect("the client stays with the old majority");
     keys(&reader, "split").await?;
 
     ask(&format!("kill {new}")).await;
-    assert!(both.with_timeout(SECOND / 2).put_object("split", "astray", "".into(), default()).await.is_err());
+    for client in [both, late, misled] {
+        assert!(client.with_timeout(SECOND / 2).put_object("split", "astray", "".into(), default()).await.is_err());
+    }
     assert!(keys(&reader.with_timeout(SECOND / 2), "split").await.is_err());
-    assert_eq!(keys(&hasty, "split").await?, ["before", "stale"]);
+    assert_eq!(keys(&behind, "split").await?, ["before", "stale"]);
     Ok(())
 }
