@@ -20,9 +20,15 @@ extension RaftNode {
             isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node can reach a quorum")
     }
 
+    /// Called on the loop when an input of `epochForClients` has changed.
+    @inline(never)
+    func publishEpoch() { publication.setClusterEpoch(RaftNode.epochForClients(of: replica.local)) }
+
     /// The fields have a fixed width, so that clients can compare epochs as text.
     static func epochForClients(of local: LocalNode) -> String? {
         if local.isTentative || local.awaitsEpoch { return nil }
+        // A node that has joined knows neither of these, nor the epoch, before its first snapshot.
+        if local.cluster != nil, local.genesis == nil { return nil }
         let epoch = local.topology.epoch
         if epoch == .zero { return "" }
         var text = ""

@@ -28,13 +28,14 @@ extension RaftNode {
         case .tell(let event):
             handle(event)
             if case .installed = event { publishTopology() }
+            if case .founded = event { publishEpoch() }
         }
     }
 
     private func publishTopology() {
         let topology = replica.local.topology
         publishedTopology.withLock { $0 = topology }
-        publication.setClusterEpoch(RaftNode.epochForClients(of: replica.local))
+        publishEpoch()
         bodies.configure(BodyPeers(replica.local))
     }
 
@@ -61,6 +62,7 @@ extension RaftNode {
             log.applied(upTo: report.index)
             handle(.applied(report))
             if report.topology != nil { publishTopology() }
+            if report.version != nil { publishEpoch() }
         case .applyFailed(let failure):
             // The next start rebuilds the store, where it would otherwise fail at the same entry.
             if case .store(let cause) = failure, cause.isDamage { remember(.damaged(cause.description)) }
@@ -86,6 +88,7 @@ extension RaftNode {
 
     func joined(_ cluster: ClusterID) {
         transport.join(cluster: cluster.rawValue)
+        publishEpoch()
         publication.join(cluster: cluster.rawValue)
         log.finished()
     }

@@ -120,6 +120,7 @@ extension Promoter {
         _ = await onLoop { node in
             node.promotion.values.withLock { $0.stance.fence = fence }
             if let epoch = node.memberReport().pendingEpoch { node.handle(.decided(epoch)) }
+            node.publishEpoch()
         }
     }
 
