@@ -199,8 +199,11 @@ impl Attempts<'_> {
     }
 
     async fn at_current_node(&mut self, request: &mut Request, credentials: &Credentials) -> Result<Response> {
-        let endpoint = self.client.nodes().current();
-        let mut visit = Visit { client: self.client, endpoint: &endpoint, was_served: false };
+        let (endpoint, stay) = {
+            let nodes = self.client.nodes();
+            (nodes.current(), nodes.cluster.stay())
+        };
+        let mut visit = Visit { client: self.client, endpoint: &endpoint, stay, was_served: false };
         let result = self.at_node(&mut visit, request, credentials).await;
         if let Some((id, epoch)) = result.as_ref().err().and_then(Error::other_cluster) {
             visit.was_served = self.client.nodes().follow(&endpoint, id, epoch);
@@ -309,13 +312,18 @@ impl Attempts<'_> {
 struct Visit<'a> {
     client: &'a Client,
     endpoint: &'a Arc<str>,
+    stay: Stay,
     was_served: bool,
 }
 
 impl Drop for Visit<'_> {
     fn drop(&mut self) {
         if !self.was_served {
-            self.client.nodes().leave(self.endpoint);
+            let mut nodes = self.client.nodes();
+            // A move fails all open calls. Leaving the new node for that could lead straight back to the old cluster.
+            if !self.stay.is_over() {
+                nodes.leave(self.endpoint);
+            }
         }
     }
 }

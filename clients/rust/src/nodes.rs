@@ -144,7 +144,10 @@ impl Nodes {
     /// The configured endpoints to ask for a promotion in this round. Having left them all makes one more likely.
     pub fn due_for_check(&self, round: u64) -> Vec<Arc<str>> {
         let is_due = self.is_at_learned() || round % 5 == 0 && self.configured_count > 1 && !self.cluster.id.is_empty();
-        self.endpoints[..if is_due { self.configured_count } else { 0 }].to_vec()
+        let mut due = self.endpoints[..if is_due { self.configured_count } else { 0 }].to_vec();
+        // Our own epoch comes first, since a reinstatement raises it.
+        due.sort_by_key(|endpoint| *endpoint != self.endpoints[self.current]);
+        due
     }
 
     /// Moves to the cluster that a node has named, and returns whether it did. Only a configured node can say which cluster is ours.

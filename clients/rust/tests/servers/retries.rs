@@ -182,6 +182,21 @@ async fn a_learned_address_of_another_cluster_gets_no_write() -> Result<()> {
 }
 
 #[tokio::test]
+async fn concurrent_calls_move_to_another_cluster_only_once() -> Result<()> {
+    let new = with_bucket("moved").await?;
+    new.put_object("moved", "k", "".into(), default()).await?;
+    let endpoints = [ask("cluster").await.remove(0), new.endpoints().remove(0)];
+    let once = ["ListObjects", "ListReleasedBodies"].map(|method| (method, AtomicBool::new(true)));
+    let client = faulty(Client::builder(endpoints, root()).learn_members(false), move |name, _| {
+        once.iter().any(|(method, is_due)| *method == name && is_due.swap(false, SeqCst))
+    });
+    client.create_bucket("left").await?;
+    tokio::try_join!(keys(&client, "moved"), client.released_bodies("moved", 0))?;
+    assert_eq!(keys(&client, "moved").await?, ["k"]);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_node_that_restarts_in_a_partition_does_not_erase_the_members() -> Result<()> {
     let server = with_bucket("restarted").await?.endpoints().remove(0);
     let member = server.replace("127.0.0.1", "localhost");
