@@ -9,7 +9,7 @@ struct SimulationTests {
 
     /// Runs as many of the seeds as it takes for their statistics to reach the goal.
     private static func run(
-        _ name: String, seeds: ClosedRange<UInt64>, eventCount: Int = SimulationSettings.eventCountStandard,
+        _ name: String, seeds: some Sequence<UInt64>, eventCount: Int = SimulationSettings.eventCountStandard,
         until isReached: (SimulationStatistics) -> Bool
     ) throws {
         var total = SimulationStatistics()
@@ -64,15 +64,12 @@ struct SimulationTests {
 
     @Test("Runs with lifecycle rules, object lock and quotas reach every case that their invariants are about")
     func controls() throws {
-        var total = SimulationStatistics()
-        // Locks stop most restores. One takes effect in seed 23.
-        for seed in [1, 2, 3, 10, 11, 16, 23] as [UInt64] {
-            let result = Simulation(SimulationSettings(seed: seed, scenario: try #require(Scenario.named("controls")))).run()
-            #expect(result.violation == nil, "seed \(seed): \(result.violation.map { "\($0)" } ?? "")")
-            total.add(result.statistics)
+        // Locks stop most restores. The first seeds are a shortcut, and the others take over when a change alters what they do.
+        let seeds: [UInt64] = [1, 2, 3, 10, 11, 16] + Array(19...80)
+        try Self.run("controls", seeds: seeds) { total in
+            guard ControlEvent.allCases.allSatisfy({ total.controlEvents[$0, default: 0] > 0 }) else { return false }
+            return total.restoredCount > 0 && total.installCount > 0 && total.restartCount > 6 && total.leaderCount > 12
         }
-        #expect(ControlEvent.allCases.filter { total.controlEvents[$0, default: 0] == 0 } == [])
-        #expect(total.restoredCount > 0 && total.installCount > 0 && total.restartCount > 6 && total.leaderCount > 12)
     }
 
     @Test("Runs with leases, locks, external bodies and request ids reach every case that their invariants are about")
