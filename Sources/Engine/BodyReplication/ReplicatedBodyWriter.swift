@@ -4,7 +4,6 @@ import Engines
 import MetadataState
 import NIOCore
 import ObjectDataStore
-import PeerTransport
 import Raft
 import ReplicaCore
 import RequestLog
@@ -74,7 +73,8 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
                         state.length += UInt64(whole.readableBytes)
                         return state.takeBatch(of: local.id)
                     }
-                    state.filling = ByteBuffer(pageAlignedAfter: ObjectDataWriter.batchByteCount)
+                    // Padding for alignment would double the buffer, since NIO rounds capacities up to a power of two.
+                    state.filling = ByteBufferAllocator().buffer(capacity: ObjectDataWriter.batchByteCount)
                 }
                 let room = ObjectDataWriter.batchByteCount - state.filling.readableBytes
                 guard var slice = bytes.readSlice(length: min(room, bytes.readableBytes)) else { return nil }

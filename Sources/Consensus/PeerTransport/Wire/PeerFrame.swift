@@ -84,7 +84,7 @@ package struct PeerFrameDecoder: Sendable {
 extension ByteBuffer {
     /// An empty buffer with room for `byteCount` bytes. If they are many, they end on a page boundary, so that whole pages at
     /// their end can go to a direct write without another copy.
-    package init(pageAlignedAfter byteCount: Int) {
+    fileprivate init(pageAlignedAfter byteCount: Int) {
         let mask = byteCount < 128 << 10 ? 0 : 4095
         var buffer = ByteBufferAllocator().buffer(capacity: byteCount + mask)
         let start = unsafe buffer.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) }
