@@ -27,6 +27,7 @@ struct ActorTests {
     func bareReferences() throws {
         var counts: [String: Int] = [:]
         for file in Repository.sources where !file.contains("/MetadataState/") && !file.hasPrefix("Sources/Testing/") {
+            guard ["BucketReference(", "CreateBucket("].contains(where: try Repository.text(file)[...].has) else { continue }
             let lines = try Repository.lines(file).filter { !$0.isComment && !$0.contains("getBucket(") }
             let text = lines.map(\.trimmed).joined()
             let all = text.ranges(of: "BucketReference(name:").count + text.ranges(of: "CreateBucket(name:").count

@@ -31,7 +31,7 @@ enum Repository {
     }
 
     static func lines(_ path: String) throws -> [Substring] {
-        try text(path).split(separator: "\n", omittingEmptySubsequences: false)
+        try text(path).components(separatedBy: "\n").map { $0[...] }
     }
 
     static let sources = files(in: ["Sources"], extensions: ["swift"])
@@ -49,4 +49,9 @@ enum Repository {
     static let modules = layers.keys.sorted()
 
     static func sources(of module: String) -> [String] { sources.filter { $0.split(separator: "/")[2] == module } }
+}
+
+extension Substring {
+    /// Compares bytes, which is many times faster than `contains`.
+    func has(_ text: String) -> Bool { withCString { strstr($0, text) != nil } }
 }

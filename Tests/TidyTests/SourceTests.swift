@@ -45,7 +45,7 @@ struct SourceTests {
         // What protoc-gen-swift writes is proven by its makers.
         for file in Repository.swift where !file.hasSuffix(".pb.swift") {
             let lines = try Repository.lines(file)
-            for (index, line) in lines.enumerated() where !line.isComment && words.contains(where: line.contains) {
+            for (index, line) in lines.enumerated() where words.contains(where: line.has) && !line.isComment {
                 #expect(hasCommentAbove(index, in: lines), "\(file):\(index + 1)")
             }
         }
@@ -84,7 +84,7 @@ struct SourceTests {
             let text = try Repository.text(file)
             #expect(text.hasSuffix("\n") && !text.hasSuffix("\n\n"), "\(file)")
             for (index, line) in try Repository.lines(file).enumerated() {
-                #expect(!line.contains("\t") && line.last != " ", "\(file):\(index + 1)")
+                #expect(!line.has("\t") && line.last != " ", "\(file):\(index + 1)")
             }
         }
     }
@@ -97,7 +97,8 @@ extension Substring {
 
     /// The word stands there and is not the end of a longer one.
     func containsWord(_ word: String) -> Bool {
-        ranges(of: word).contains { range in
+        guard has(word) else { return false }
+        return ranges(of: word).contains { range in
             guard range.lowerBound > startIndex else { return true }
             let before = self[index(before: range.lowerBound)]
             return !before.isLetter && !before.isNumber && before != "_"
