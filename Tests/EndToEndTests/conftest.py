@@ -4,6 +4,7 @@ RUSTFS_BINARY names the server (default: the release build of this checkout). Ev
 directory and asks for port 0; its addresses are read from what it prints.
 """
 
+import collections
 import contextlib
 import functools
 import gc
@@ -57,6 +58,19 @@ def pytest_runtest_makereport():
     if report.failed:
         report.sections.extend(post_mortem.sections())
     return report
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    """Makes --durations list the slowest files too."""
+    if not config.option.durations:
+        return
+    files = collections.Counter()
+    for report in itertools.chain.from_iterable(terminalreporter.stats.values()):
+        if isinstance(report, pytest.TestReport):
+            files[report.fspath] += report.duration
+    terminalreporter.section("slowest files")
+    for name, seconds in files.most_common(config.option.durations):
+        terminalreporter.line(f"{seconds:.0f}s {name}")
 
 
 def pytest_collectstart():
