@@ -122,6 +122,7 @@ def test_the_leader_removes_itself_and_clients_of_the_others_do_not_notice(own_c
     cluster.forget(leader)
 
 
+@pytest.mark.long
 def test_a_dead_node_is_replaced_by_a_new_one(own_cluster):
     cluster = started(own_cluster())
     client = cluster.node(1).client()
@@ -155,6 +156,7 @@ def test_a_dead_node_is_replaced_by_a_new_one(own_cluster):
         assert new.client().request("GET", f"/{BUCKET}/large/{number}").body == body
 
 
+@pytest.mark.long
 def test_a_node_that_was_down_when_it_was_removed_learns_it_when_it_comes_back(own_cluster):
     """Its log says that it is a member, and nobody speaks to it: those that turn it away say why."""
     cluster = started(own_cluster())
@@ -278,6 +280,7 @@ def test_a_removal_that_would_lose_the_quorum_is_refused(own_cluster):
     cluster.forget(dead)
 
 
+@pytest.mark.long
 def test_of_two_administrators_at_once_one_is_told_to_wait(own_cluster):
     cluster = started(own_cluster())
     results = {}
@@ -468,6 +471,7 @@ def test_output(shared):
     assert run.code == 1 and run.document["code"] == "NoSuchNode" and "NoSuchNode" in run.err
 
 
+@pytest.mark.long
 def test_the_digest_of_a_status_is_that_of_its_applied_index(own_cluster):
     """Whoever compares nodes that are being written to must not find a difference that is none."""
     cluster = started(own_cluster())
@@ -490,6 +494,7 @@ def test_the_digest_of_a_status_is_that_of_its_applied_index(own_cluster):
     assert load.failures == [], load.failures[:5]
 
 
+@pytest.mark.long
 def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):
     cluster = started(own_cluster())
     node = cluster.node(1)
@@ -524,6 +529,7 @@ def test_without_a_quorum_a_command_is_refused_and_a_caller_does_not_hang(own_cl
     assert run.code == 0 and path.exists(), run
 
 
+@pytest.mark.long
 def test_a_verification_tells_who_did_not_answer(own_cluster):
     cluster = started(own_cluster())
     dead = next(node for node in cluster.nodes if node is not cluster.wait_for_leader())
@@ -721,6 +727,7 @@ def test_a_node_with_data_of_its_own_does_not_join(own_cluster):
     node.process = None
 
 
+@pytest.mark.long
 def test_a_node_of_another_cluster_is_not_added(own_cluster):
     first, second = started(own_cluster()), own_cluster()
     second.start()

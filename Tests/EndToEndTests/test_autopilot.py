@@ -68,6 +68,7 @@ def test_a_node_joins_with_options_alone_and_restarts_without_them(own_sites):
     assert (members[4]["site"], members[4]["zone"], members[4]["address"]) == ("west", "b", node.peer_address)
 
 
+@pytest.mark.long
 def test_a_node_waits_for_the_cluster_and_gets_one_id_however_often_it_asks(own_sites):
     cluster = own_sites(ALONE).start()
     node = cluster.applicant()
@@ -135,6 +136,7 @@ def test_bad_tokens_and_foreign_directories_are_refused_and_change_nothing(own_s
     assert set(cluster.members()) == {1, 2}
 
 
+@pytest.mark.long
 def test_a_removed_member_keeps_its_data_although_it_has_a_token(own_sites):
     cluster = own_sites(ALONE).start()
     member = cluster.join()
@@ -264,6 +266,7 @@ def test_no_cleanup_deletes_foreign_files_or_follows_a_link(own_sites, tmp_path)
     cluster.wait_until_ready(nodes=[reader.start()])
 
 
+@pytest.mark.long
 def test_a_reader_joins_at_the_address_of_a_dead_one_and_after_a_start_that_no_leader_reached(own_sites):
     cluster = own_sites(ALONE).start()
     voter, reader = cluster.node(1), cluster.join(role="reader")

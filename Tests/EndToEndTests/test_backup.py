@@ -472,6 +472,7 @@ def test_a_backup_that_is_restored_on_every_node_gives_one_cluster_or_none(file,
     says(kept.start(), "a cluster already exists on nodes 1, 2")
 
 
+@pytest.mark.long
 def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own_cluster):
     cluster = own_cluster().start()
     survivor, path = cluster.nodes[0], cluster.directory / "rest.snap"

@@ -208,6 +208,7 @@ def test_only_a_good_backup_counts_and_it_grows_old_across_restarts(fresh):
     wait_until(lambda: re.search(r"backup: 1\.5 d ago .*OVERDUE", fresh.run("rustfs-admin metadata status")), 60, "it is overdue")
 
 
+@pytest.mark.long
 def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fresh, outside, target):
     key_file = shutil.copy(outside.secret_key_file, fresh.etc)
     extra = encryption_section(fresh.etc / "keyring") + WEBHOOK % target.address[1]

@@ -277,6 +277,7 @@ def test_a_repeated_completion_keeps_its_claim_if_the_keys_may_only_write(site):
     assert site.target.keys("blind.snap") and site.export()["claim"] in site.traces()[0]
 
 
+@pytest.mark.long
 def test_the_base_supplies_a_body_that_has_moved_out_and_was_lost_there(own, options, own_cluster, outside, tmp_path):
     own.write("/moved/a")
     own.write("/moved/b")

@@ -115,6 +115,7 @@ def test_a_node_without_a_leader_is_ready_for_eventual_reads_once_it_has_a_state
     assert node.admin("/health/ready?reads=eventual", timeout=30)[0] == 200
 
 
+@pytest.mark.long
 def test_a_node_that_falls_behind_is_not_ready_until_it_catches_up(own_sites, disk):
     cluster = own_sites({"east": 1}).start()
     late = cluster.applicant()
@@ -229,8 +230,12 @@ def overload(disk, tenants, until):
     wait_until(attempt, 120, "the effect of overload")
 
 
-@pytest.mark.parametrize("writers", [S3Writers, GRPCWriters])
-@pytest.mark.parametrize("wait_ms", [0, 60_000])
+@pytest.mark.parametrize("writers, wait_ms", [
+    (S3Writers, 0),
+    (GRPCWriters, 60_000),
+    pytest.param(S3Writers, 60_000, marks=pytest.mark.long),
+    pytest.param(GRPCWriters, 0, marks=pytest.mark.long),
+])
 def test_a_flood_is_held_back_only_beside_another_tenant_which_is_never_refused(own_sites, haproxy, disk, writers, wait_ms):
     cluster = own_sites({"east": 1})
     node = cluster.node(1)

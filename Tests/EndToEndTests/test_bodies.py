@@ -297,7 +297,7 @@ class Racer(threading.Thread):
 
     def run(self):
         clients = [node.client(timeout=60) for node in self.cluster.nodes]
-        while time.monotonic() < self.deadline and not self.failures:
+        while (time.monotonic() < self.deadline or self.done < 10) and not self.failures:
             try:
                 self.act(self.generator.choice(clients))
                 self.done += 1
@@ -327,8 +327,9 @@ class Racer(threading.Thread):
         return f"/{self.bucket}/k{self.generator.randrange(self.KEYS)}"
 
 
-def test_puts_copies_deletes_and_reads_race_on_a_few_keys(cluster, bucket):
-    numbers, deadline = itertools.count(1), time.monotonic() + RACE_SECONDS
+@pytest.mark.parametrize("seconds", [4, pytest.param(RACE_SECONDS, marks=pytest.mark.long)])
+def test_puts_copies_deletes_and_reads_race_on_a_few_keys(cluster, bucket, seconds):
+    numbers, deadline = itertools.count(1), time.monotonic() + seconds
     racers = [Racer(cluster, bucket, number, numbers, deadline) for number in range(6)]
     for racer in racers:
         racer.start()

@@ -256,6 +256,7 @@ def test_a_put_on_a_node_that_is_cut_off_fails_and_leaves_nothing(cluster, path)
     assert [get(node, path).status for node in cluster.nodes] == [404] * 3
 
 
+@pytest.mark.long
 def test_a_peer_that_stands_still_does_not_hold_up_a_read(own_cluster):
     cluster = own_cluster(replication={"bodies": settings(repair_rate_mib=1)}).start()
     make_bucket(cluster.nodes[0])
@@ -452,6 +453,7 @@ def test_the_scrub_finds_damage_that_nobody_reads(own_cluster):
     assert status(cluster.nodes[0])["repaired"] == 2
 
 
+@pytest.mark.long
 def test_the_scrub_goes_on_where_it_stopped(own_cluster):
     cluster = own_cluster(1, replication={"bodies": settings()}).start()
     node, count, size = cluster.nodes[0], 4, 256 * KIB
@@ -475,6 +477,7 @@ def test_the_scrub_goes_on_where_it_stopped(own_cluster):
     assert status(node)["damaged_blocks"] == 0, "the first body is not read again in this round"
 
 
+@pytest.mark.long
 def test_the_scrub_waits_for_file_descriptors(own_cluster):
     node = own_cluster(1, replication={"bodies": settings(scrub_period=3600)}).start().nodes[0]
     make_bucket(node)
@@ -492,6 +495,7 @@ def test_the_scrub_waits_for_file_descriptors(own_cluster):
     wait_until(lambda: (status(node) or {}).get("damaged_blocks"), 30, lambda: status(node))
 
 
+@pytest.mark.long
 def test_the_scrub_does_not_chase_new_bodies(own_cluster):
     node = own_cluster(1, replication={"bodies": settings(scrub_period=3600)}).start().nodes[0]
     make_bucket(node)
@@ -510,6 +514,7 @@ def test_the_scrub_does_not_chase_new_bodies(own_cluster):
 # Disks that are lost or full.
 
 
+@pytest.mark.long
 def test_a_node_that_lost_all_its_bodies_serves_at_once_and_fills_up(own_cluster):
     cluster = own_cluster(replication={"bodies": settings(repair_rate_mib=4)}).start()
     make_bucket(cluster.nodes[0])
@@ -637,6 +642,7 @@ def test_full_disks(own_cluster, small_disks):
 # From one node to three.
 
 
+@pytest.mark.long
 def test_a_single_node_with_large_bodies_becomes_a_cluster_in_place(own_cluster):
     cluster = own_cluster(replication={"bodies": settings(repair_rate_mib=16)})
     first = cluster.nodes[0]

@@ -3,11 +3,13 @@
 import concurrent.futures
 import threading
 
+import pytest
 from support.bodies import put, self_describing, wait_for_same_bodies
 from support.cluster import wait_until
 from test_health import CALM
 
 
+@pytest.mark.long
 def test_a_switch_ends_while_large_puts_keep_coming(own_sites):
     cluster = own_sites(voters={"east": 3}, standby={"west": 3}, round_trip_ms=80, raft=CALM).start()
     east, west = cluster.nodes[0], cluster.site("west")

@@ -255,6 +255,7 @@ def test_operators_see_when_the_loaded_certificates_expire(node, tmp_path):
         assert not console.errors
 
 
+@pytest.mark.long
 def test_a_running_cluster_changes_its_authority(own_cluster, tmp_path):
     # cert-manager gives a renewed authority a new key and the same name.
     old, new = Certificate(tmp_path, "peers"), Certificate(tmp_path, "peers", days=(-1, 700))

@@ -196,6 +196,7 @@ def test_a_composite_checksum_needs_no_suffix_in_an_upload_without_an_algorithm(
     assert complete(s3, upload, [part], **{name: of_parts.decode()}, **options)[name] == f"{of_parts.decode()}-1"
 
 
+@pytest.mark.long
 def test_newer_checksums_wait_for_the_last_member_and_uploads_outlast_the_upgrade(own_cluster):
     cluster = own_cluster()
     node, _, older = cluster.nodes

@@ -430,6 +430,7 @@ def test_orphans_that_are_held_back_are_shown(console, own_server):
     console.sees("This node is holding back 1 orphaned file")
 
 
+@pytest.mark.long
 def test_the_problem_of_another_member_is_named(console, own_cluster):
     cluster = own_cluster(proxied=True, **CALM).start()
     leader = cluster.wait_for_leader()

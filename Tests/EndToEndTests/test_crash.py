@@ -6,6 +6,7 @@ import random
 import re
 import threading
 
+import pytest
 from support.clients import make_client
 from support.server import wait_for
 
@@ -93,12 +94,13 @@ def check(server, writers):
     return len(listed)
 
 
-def test_kill_loop(own_server):
+@pytest.mark.parametrize("rounds", [4, pytest.param(12, marks=pytest.mark.long)])
+def test_kill_loop(own_server, rounds):
     generator = random.Random(20261124)
     own_server.start()
     make_client(own_server).create_bucket(Bucket=BUCKET)
     known, acknowledged = {}, 0
-    for round_number in range(int(os.environ.get("RUSTFS_KILL_ROUNDS", "12"))):
+    for round_number in range(int(os.environ.get("RUSTFS_KILL_ROUNDS", rounds))):
         writers = [Writer(own_server, number, 1000 * round_number + number) for number in range(6)]
         for writer in writers:
             writer.known = known.get(writer.number, {})

@@ -123,6 +123,7 @@ def test_a_disk_without_inodes_is_full(own_cluster, tmp_path):
             wait_for(node, severity, "space", [1], "inodes left")
 
 
+@pytest.mark.long
 def test_a_full_cluster_is_not_healthy_but_serves_reads_and_deletions(own_cluster, tmp_path):
     # Twice the free space is far from both limits: writes stop at the reserve, and deletions at a quarter of it.
     reserve = 2 * shutil.disk_usage(tmp_path).free

@@ -3,6 +3,7 @@
 import concurrent.futures
 import os
 
+import pytest
 from support.admin import ask, rustfs_admin
 from support.backups import create
 from support.clients import error_of
@@ -140,6 +141,7 @@ def test_a_cluster_without_any_key_says_what_to_configure(own_cluster):
     assert status == 501 and "encryption.keyring_file" in response["Error"]["Message"]
 
 
+@pytest.mark.long
 def test_nodes_notice_when_another_one_has_replaced_their_master_key(own_cluster):
     cluster = own_cluster()
     right, wrong = cluster.directory / "right.key", cluster.directory / "wrong.key"

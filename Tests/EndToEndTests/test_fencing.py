@@ -3,6 +3,7 @@
 import shutil
 import time
 
+import pytest
 from support.clock import Clock, build_library
 from support.cluster import ENVIRONMENT, wait_until
 from test_monitoring import page, value
@@ -33,6 +34,7 @@ def test_founders_that_have_all_lost_their_disks_do_not_bootstrap_beside_their_s
     assert not any(node.is_ready() for node in east)
 
 
+@pytest.mark.long
 def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 2}).start()
     old, new, leftover = cluster.nodes
@@ -82,6 +84,7 @@ def test_an_abandoned_cluster_loses_although_its_clock_was_ahead(own_sites, tmp_
     put(old, "/docs/after")
 
 
+@pytest.mark.long
 def test_without_epochs_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_sites, monkeypatch):
     monkeypatch.setitem(ENVIRONMENT, "RUSTFS_TEST_CLUSTER_VERSION", "13")
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
@@ -108,6 +111,7 @@ def test_without_epochs_a_node_that_joins_a_reinstated_cluster_ignores_the_aband
     wait_until(lambda: (survivor.status() or {}).get("rival_clusters"), 60, survivor.log)
 
 
+@pytest.mark.long
 def test_a_member_that_the_survivor_never_knew_is_superseded_too(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
     old, survivor = cluster.nodes

@@ -163,6 +163,7 @@ def test_limits_of_messages(server, store, bucket):
     store.PutObject(**put(bucket, "k", if_match=["0" * 32] * 15 + [etag]))
 
 
+@pytest.mark.long
 def test_sizes_whose_sum_overflows_are_backed_up(own_cluster, tmp_path):
     node = own_cluster(1).start().nodes[0]
     store = Store(node.grpc_address)

@@ -2,6 +2,7 @@
 
 import shutil
 
+import pytest
 from support.admin import ask, rustfs_admin
 from support.clients import make_client
 from support.cluster import Node, free_ports, wait_until
@@ -89,6 +90,7 @@ def test_a_member_without_the_master_key_is_not_healthy(own_cluster, tmp_path):
     wait_until(lambda: "Requests from users are rejected" in member.log(), 60, member.log)
 
 
+@pytest.mark.long
 def test_a_clone_and_a_rollback_are_named(own_cluster, tmp_path):
     cluster = own_cluster(raft=CALM).start()
     leader, member, third = roles(cluster)

@@ -212,6 +212,7 @@ def test_a_bad_script_is_undone(cluster):
     assert ask(node, "POST", "/buckets/rewind", {"bucket": "none", "to": moment})[0] == 404
 
 
+@pytest.mark.long
 def test_a_rewind_survives_its_node_and_its_leader(own_cluster):
     cluster = own_cluster().start()
     leader = cluster.wait_for_leader()

@@ -5,6 +5,7 @@ import fcntl
 import hashlib
 import os
 
+import pytest
 from support import backups
 from support.bodies import content
 from support.cluster import wait_until
@@ -104,6 +105,7 @@ def test_lost_objects_can_be_read_before_and_after_the_rejoin(own_sites, own_clu
     assert not list(tmp_path.glob("none.*")) and not list(old.data.rglob("former-*"))
 
 
+@pytest.mark.long
 def test_a_start_removes_the_links_of_an_export_unless_that_still_runs(own_sites):
     cluster = own_sites({"east": 1}).start()
     (node,) = cluster.nodes
@@ -121,6 +123,7 @@ def test_a_start_removes_the_links_of_an_export_unless_that_still_runs(own_sites
     assert not copy.exists() and not links.exists()
 
 
+@pytest.mark.long
 def test_the_list_names_each_version_and_value_since_two_rivals_parted(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 1, "north": 1}).start()
     old, (ahead,), (behind,) = cluster.node(1), cluster.site("west"), cluster.site("north")

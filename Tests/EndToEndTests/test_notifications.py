@@ -151,6 +151,7 @@ def test_a_200_is_a_delivery_whatever_its_body(tmp_path, answer):
         hook.server_close()
 
 
+@pytest.mark.long
 def test_large_rules_stay_out_of_memory_and_outlive_their_buckets(tmp_path, receiver):
     def peak_bytes():
         return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) << 10

@@ -154,6 +154,7 @@ def test_a_self_contained_restore_during_an_outage_harms_no_claimed_backup(make,
     assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 0
 
 
+@pytest.mark.long
 def test_a_second_cluster_and_the_original_do_not_harm_each_other(make, outside, tmp_path):
     original = start(make())
     contents = fill(original)
@@ -205,6 +206,7 @@ def test_a_survivor_without_a_quorum_makes_backups_with_and_without_a_claim(make
     assert claim in claims(heir)
 
 
+@pytest.mark.long
 def test_what_fails_says_why_and_leaves_no_claim(make, outside, make_outside, tmp_path):
     node = make(1)
     node.cluster.start()

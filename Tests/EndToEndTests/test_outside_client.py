@@ -60,6 +60,7 @@ def test_the_check_finds_bucket_settings_that_would_defeat_us(own_server, outsid
     assert all(request.target.startswith(("/a/b/", "/?")) for request in outside.proxy.requests)
 
 
+@pytest.mark.long
 def test_an_expiration_rule_keeps_new_bodies_out_whenever_it_is_added(own_server, outside):
     if outside.kind not in ("ceph", "minio"):
         pytest.skip("the other stores handle lifecycle rules in their own ways")

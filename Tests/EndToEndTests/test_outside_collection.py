@@ -69,6 +69,7 @@ def test_the_collector_waits_for_a_member_that_is_down(start, outside):
     assert list(outside.segments()) == kept
 
 
+@pytest.mark.long
 def test_a_full_store_is_rid_of_what_needs_no_new_horizon(start, outside, tmp_path):
     node, segments, claims = start(engine="local"), {}, {}
     for key in ("claimed", "dropped"):
@@ -159,6 +160,7 @@ def test_most_of_a_store_is_deleted_only_after_a_confirmation(start, outside):
     assert not outside.segments()
 
 
+@pytest.mark.long
 def test_only_one_of_two_copies_of_a_bucket_takes_uploads(start, outside, tmp_path):
     cluster = start(3, extra=stores_section(outside.settings(prefix="old"))).cluster
     leader = cluster.wait_for_leader()
@@ -220,6 +222,7 @@ def test_a_backup_that_is_newer_than_the_confirmed_copy_is_claimed_and_scrubbed(
     assert ask(node, "POST", "/stores/far/scrub", {})[1]["findings"] == [{"kind": "missing", "key": segment, "claim": claim}]
 
 
+@pytest.mark.long
 def test_segments_that_return_after_a_restore_gave_them_up_are_kept(start, outside, tmp_path):
     node, path = start(), tmp_path / "file.snap"
     (segment,) = write(node, outside, "hidden")
@@ -277,6 +280,7 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     wait_until(lambda: list(outside.segments()) == kept, 60, "the second sweep")
 
 
+@pytest.mark.long
 def test_a_directory_that_was_rolled_back_deletes_nothing_until_it_has_a_new_lineage(start, outside, tmp_path):
     node = start(engine="local")
     kept, lineage = write(node, outside, "kept"), stores(node)["lineage"]

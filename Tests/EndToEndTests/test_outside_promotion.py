@@ -54,6 +54,7 @@ def test_a_promotion_of_a_node_without_a_site_claims_its_bodies_first(start, out
     assert request(new, "GET", "/far/shared").status == 200
 
 
+@pytest.mark.long
 def test_a_node_whose_bodies_were_deleted_after_its_removal_is_promoted_only_without_a_claim(start, outside):
     _, old, new = start("default")
     write(old, outside, "shared")
@@ -69,6 +70,7 @@ def test_a_node_whose_bodies_were_deleted_after_its_removal_is_promoted_only_wit
     succeeds(promote(new, "2", "--accept-loss", "--without-claim"))
 
 
+@pytest.mark.long
 def test_a_promoted_site_that_was_removed_before_anyone_heard_of_it_keeps_its_bodies(start, outside):
     cluster, old, new = start("west")
     shared = write(old, outside, "shared")
@@ -86,6 +88,7 @@ def test_a_promoted_site_that_was_removed_before_anyone_heard_of_it_keeps_its_bo
     assert request(new, "GET", "/far/shared").status == 200
 
 
+@pytest.mark.long
 def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(start, outside):
     cluster, old, new = start("west")
     shared = write(old, outside, "early") + write(old, outside, "live")

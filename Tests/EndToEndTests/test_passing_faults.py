@@ -206,6 +206,7 @@ def test_uploads_beyond_the_share_of_open_bodies_are_refused_until_others_end(si
     wait_until(lambda: put(single, "/files/large", bytes(200_000)) == 200, PATIENCE, single.log)
 
 
+@pytest.mark.long
 def test_a_name_that_hangs_does_not_keep_two_other_nodes_apart(own_cluster, faults, tmp_path):
     cluster = own_cluster(3)
     for node in cluster.nodes:

@@ -254,7 +254,13 @@ def crowd(port, stopping, first_bytes):
         connection.close()
 
 
-@pytest.mark.parametrize("first_bytes", [b"", b"rfs\0", b"rfs\2rfs-peer", b"rfs\3rfs-peer", b"\xff" * 4096], ids=["silent", "opening", "snapshots", "bodies", "garbage"])
+@pytest.mark.parametrize("first_bytes", [
+    pytest.param(b"", id="silent"),
+    pytest.param(b"rfs\0", id="opening", marks=pytest.mark.long),
+    pytest.param(b"rfs\2rfs-peer", id="snapshots", marks=pytest.mark.long),
+    pytest.param(b"rfs\3rfs-peer", id="bodies"),
+    pytest.param(b"\xff" * 4096, id="garbage", marks=pytest.mark.long),
+])
 def test_a_crowd_of_strangers_keeps_no_node_out(tmp_path, first_bytes):
     cluster = Cluster(tmp_path / "cluster")
     stopping = threading.Event()

@@ -126,7 +126,9 @@ class Outage:
         self.cluster.close()
 
 
-@pytest.mark.parametrize("count,losing", [(1, 1), (3, 1), (3, 2), (3, 3)])
+@pytest.mark.parametrize(
+    "count,losing", [(1, 1), pytest.param(3, 1, marks=pytest.mark.long), pytest.param(3, 2, marks=pytest.mark.long), (3, 3)]
+)
 def test_no_acknowledged_write_is_lost_with_the_power(lossy_disk, tmp_path, count, losing):
     outage = Outage(tmp_path, lossy_disk, count, seed=count * 10 + losing)
     try:

@@ -195,6 +195,7 @@ def test_a_throttled_read_is_repeated_and_a_copy_keeps_its_checksum(source, swit
         assert "ChecksumCRC64NVME" in s3.head_object(Bucket="summed", Key=key, ChecksumMode="ENABLED")
 
 
+@pytest.mark.long
 def test_copies_that_hang_do_not_keep_out_a_quick_one(source, switch, own_server):
     s3, slots = switch("slots", [("quick", b"old")]), 256
     hanging, release = set(), threading.Event()

@@ -3,6 +3,7 @@
 import shutil
 import time
 
+import pytest
 from support.admin import ask, rustfs_admin
 from support.cluster import wait_until
 from test_lost_writes import offline, save
@@ -45,6 +46,7 @@ def expect_both_to_serve(first, second):
         wait_until(lambda node=node: request(node, "PUT", "/both").status in (200, 409), 60, node.log)
 
 
+@pytest.mark.long
 def test_reimaged_nodes_bootstrap_only_if_they_know_of_no_cluster_and_then_yield_to_it(own_sites):
     cluster = own_sites({"east": 2}, standby={"west": 1}).start()
     first, second, survivor = cluster.nodes
@@ -95,6 +97,7 @@ def test_a_reimaged_node_yields_to_a_cluster_that_has_switched_sites(own_sites):
     put(west, "/production/late")
 
 
+@pytest.mark.long
 def test_a_promoted_leftover_does_not_stop_a_restored_cluster(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
     voter, leftover = cluster.nodes
@@ -110,6 +113,7 @@ def test_a_promoted_leftover_does_not_stop_a_restored_cluster(own_sites):
     expect_both_to_serve(voter, leftover)
 
 
+@pytest.mark.long
 def test_a_standby_finds_another_cluster_at_the_address_of_its_voter(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
     voter, standby = cluster.nodes

@@ -61,6 +61,7 @@ def test_a_disk_that_was_rolled_back_rejoins_only_after_its_removal(promoted, tm
     assert get(old, "/photos/new") == b"new"
 
 
+@pytest.mark.long
 def test_rejoin_undoes_a_removal_only_if_it_never_happened(promoted):
     cluster, old, new = promoted
     succeeds(rejoin(cluster, old, new))
@@ -82,6 +83,7 @@ def write(node):
     return reply.headers.get("x-amz-version-id"), int(reply.headers["x-rustfs-revision"])
 
 
+@pytest.mark.long
 def test_the_earlier_of_two_promotions_is_kept_and_repeats_no_number_of_the_other(own_sites):
     cluster = own_sites({"east": 1, "west": 1}).start()
     east, west = cluster.nodes
@@ -117,6 +119,7 @@ def next_sequencer(node, receiver):
     return wait_until(arrived, 60, node.log)[0]
 
 
+@pytest.mark.long
 def test_revisions_grow_after_a_reinstatement_and_the_abandoned_node_rejoins(promoted, receiver):
     cluster, old, new = promoted
     sequencer = next_sequencer(new, receiver)

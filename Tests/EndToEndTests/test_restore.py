@@ -171,6 +171,7 @@ def large(contents):
     return sum(len(body) > 128 * KIB for body in contents.values())
 
 
+@pytest.mark.long
 def test_a_node_that_was_down_gets_there_and_then_the_file_goes(own_cluster):
     cluster = own_cluster(3, replication=TIDY).start()
     contents = fill(cluster.nodes[0])
@@ -197,6 +198,7 @@ def test_a_node_that_was_down_gets_there_and_then_the_file_goes(own_cluster):
     wait_for_same_bodies(cluster.nodes, large(contents), seconds=90)
 
 
+@pytest.mark.long
 def test_members_that_come_later_need_no_file(own_cluster):
     """The log that it was applied from is there yet; the file is not."""
     cluster = own_cluster(3, replication=TIDY).start()
@@ -276,6 +278,7 @@ def test_nodes_killed_at_any_time_leave_one_state_or_the_other(own_cluster):
     assert True in seen
 
 
+@pytest.mark.long
 def test_bodies_of_the_replaced_state_go_even_if_nodes_restart_first(own_cluster):
     """They are too many for orphans without an explanation. One node dies at once, the others when they have counted them."""
     cluster = own_cluster(3, replication={"bodies": "{orphan_grace: 8, scrub_period: 0}"}).start()
@@ -473,6 +476,7 @@ def test_a_restore_takes_no_lock_away(own_cluster):
     assert get(node, path).code == "NoSuchBucket"
 
 
+@pytest.mark.long
 def test_encrypted_objects_quotas_and_the_longest_rules_come_back_with_lifecycle_paused(own_cluster):
     cluster = own_cluster(3, replication={"bodies": "{scrub_period: 2}"}).start()
     node, snapshot = others(cluster, cluster.wait_for_leader())[0], cluster.directory / "controls.snap"

@@ -3,6 +3,7 @@
 import os
 import shutil
 
+import pytest
 from support import backups
 from support.admin import ask, rustfs_admin
 from support.bodies import bodies, flip, get, put
@@ -30,6 +31,7 @@ def expect(cluster, contents):
     assert rustfs_admin("metadata", "verify", "--deep", node=cluster.nodes[0]).code == 0
 
 
+@pytest.mark.long
 def test_bodies_that_have_moved_outlast_the_copies_in_the_snapshot(own_cluster, outside, make_outside, tmp_path):
     extra = stores_section(outside.settings(), make_outside().settings(name="other"))
     cluster = own_cluster(3, extra=extra, storage={"cache_bytes": 0}).start()

@@ -82,6 +82,7 @@ def test_a_pair_restores_encrypted_and_locked_objects_with_and_without_the_store
     check([new])
 
 
+@pytest.mark.long
 def test_the_claim_holds_off_the_collector_and_does_not_outlast_a_crash(make, outside, tmp_path):
     cluster = make(1).start()
     node, path = cluster.nodes[0], tmp_path / "file.snap"

@@ -5,6 +5,7 @@ import datetime
 import shutil
 import types
 
+import pytest
 from support.admin import ask
 from support.bodies import (
     BLOCK_BYTES,
@@ -100,6 +101,7 @@ def test_a_reader_keeps_no_bodies_and_reads_through_its_cache(own_sites):
     assert status(reader)["missing"] == 0
 
 
+@pytest.mark.long
 def test_uploads_outlast_a_switch_to_nodes_that_were_not_sent_them(own_sites):
     cluster = own_sites(voters={"east": 2}, standby={"west": 2}, raft=CALM).start()
     members, reader = list(cluster.nodes), cluster.join("east", role="reader")
@@ -118,6 +120,7 @@ def test_uploads_outlast_a_switch_to_nodes_that_were_not_sent_them(own_sites):
     wait_for_no_bodies([reader])
 
 
+@pytest.mark.long
 def test_a_promoted_site_delivers_the_notifications_that_were_due(own_sites):
     with contextlib.closing(Receiver()) as receiver:
         cluster = own_sites(voters={"east": 1}, standby={"west": 1}, extra=receiver.configuration).start()
@@ -136,6 +139,7 @@ def test_a_promoted_site_delivers_the_notifications_that_were_due(own_sites):
         receiver.wait_for([("ObjectCreated:Put", "due"), ("ObjectCreated:Put", "new")], 60)
 
 
+@pytest.mark.long
 def test_a_promoted_site_deletes_inherited_copies_only_once_the_old_claim_is_dropped(own_sites, outside):
     extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
     cluster = own_sites(voters={"east": 1}, standby={"west": 1}, extra=extra).start()

@@ -227,6 +227,7 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
     refused(rejoin(cluster, reader, first), "a reader does not rejoin")
 
 
+@pytest.mark.long
 def test_of_two_sites_that_were_promoted_in_isolation_the_later_one_wins(own_sites):
     cluster = own_sites({"east": 2, "west": 2}).start()
     east, west = cluster.site("east"), cluster.site("west")
@@ -319,6 +320,7 @@ def expect_no_service(founder):
     refused(rustfs_admin("autopilot", "token", "--role", "member", node=founder), "second survivor")
 
 
+@pytest.mark.long
 def test_a_promotion_continues_after_crashes_and_without_a_dead_survivor(own_sites):
     cluster, founder, (living, dead) = interrupted_promotion(own_sites)
     crash_and_start(living)
@@ -371,6 +373,7 @@ def test_survivors_take_their_metadata_back_if_the_founder_dies_before_they_have
         cluster.wait_until_ready(nodes=[node.start()])
 
 
+@pytest.mark.long
 def test_a_founder_whose_followers_have_died_is_promoted_alone(own_sites):
     cluster, founder, others = interrupted_promotion(own_sites)
     for node in others:
@@ -383,6 +386,7 @@ def test_a_founder_whose_followers_have_died_is_promoted_alone(own_sites):
     assert request(founder, "GET", "/docs/kept").body == b"kept"
 
 
+@pytest.mark.long
 def test_a_promotion_that_is_given_up_leaves_the_old_cluster_alone(own_sites):
     cluster, founder, (thawed, forgotten) = interrupted_promotion(own_sites)
     with concurrent.futures.ThreadPoolExecutor() as pool:

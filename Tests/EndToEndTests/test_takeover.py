@@ -73,6 +73,7 @@ def test_a_wrong_or_missing_keyring_key_is_shown_and_does_not_block_a_promotion(
     cluster.run("site", "promote", "--survivors", 2, "--accept-loss", node=west)
 
 
+@pytest.mark.long
 def test_another_vault_counts_against_a_standby_and_a_shared_outage_does_not(cluster, vaults, tmp_path):
     class Foreign(Transit):
         """Decrypts only what it has encrypted."""

@@ -5,6 +5,7 @@ import pathlib
 import re
 import subprocess
 
+import pytest
 from releases import flood
 from support.clients import make_client
 from support.rpc import Store
@@ -14,6 +15,7 @@ def peak_mebibytes(node):
     return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1]) >> 10
 
 
+@pytest.mark.long
 def test_a_log_full_of_reads_is_replayed_in_less_memory_than_its_results(tmp_path):
     subprocess.run(["tar", "--extract", "--no-same-owner", "--file", flood.ARCHIVE, "-C", tmp_path], check=True)
     with contextlib.closing(flood.cluster_in(tmp_path)) as cluster:
