@@ -7,7 +7,7 @@ import Testing
 
 /// Random runs against `MetadataModel`. A failure names the seed; the seed is the whole run.
 @Suite struct StateMachineModelTests {
-    @Test("apply does what the model does, and every batch leaves a consistent store", arguments: UInt64(1)...40)
+    @Test("apply does what the model does, and every batch leaves a consistent store", arguments: UInt64(1)...8)
     func random(seed: UInt64) throws {
         var run = try ModelRun(seed: seed)
         for batch in 0..<120 {
@@ -17,6 +17,9 @@ import Testing
             if run.hasFailed { return }
         }
     }
+
+    @Test("apply does what the model does with more seeds", arguments: UInt64(9)...40)
+    func moreSeeds(seed: UInt64) throws { try random(seed: seed) }
 
     /// Digest and records must not depend on how the operations were cut into batches, or on what was in the caches.
     @Test("replicas that batch differently hold the same bytes and the same digest", arguments: UInt64(100)...106)
