@@ -46,6 +46,16 @@ struct WildcardTests {
         #expect(matchCount > count / 10 && matchCount < count * 9 / 10)
     }
 
+    @Test("Letters between two wildcards overlap neither end", arguments: ["a*a*", "*a*a", "ab*ba*ab", "*aab*", "a*?b*"])
+    func middle(pattern: String) throws {
+        let condition = "'StringLike':{'aws:UserAgent':'\(pattern)'}"
+        for number in 2..<128 {
+            let text = String(number, radix: 2).dropFirst().map { $0 == "0" ? "a" : "b" }.joined()
+            let holds = try Fixtures.holds(condition, [ContextKey(.userAgent): .text(text)])
+            #expect(holds == matches(pattern, text), "\(text)")
+        }
+    }
+
     @Test("A ? is a character, wherever it stands", arguments: [1, 63, 64, 65, 127, 128, 129])
     func characters(count: Int) throws {
         let condition = "'StringLike':{'aws:UserAgent':'\(String(repeating: "?", count: count))'}"

@@ -156,6 +156,8 @@ extension PatternList {
         let text = text.utf8Span.span
         var (undecided, placeCount): ([Int], Int) = ([], 0)
         var (next, steps) = (0, 0)
+        // What is left to compare for the last undecided pattern.
+        var middle = (pattern: 0..<0, text: 0..<0)
         while next < patterns.count {
             let (start, end) = (next, next + 1 + Int(patterns[next]))
             (next, steps) = (end, steps + 4)
@@ -175,13 +177,33 @@ extension PatternList {
             guard patterns[last] > 0xFF else { continue }
             undecided.append(start)
             placeCount += end - start
+            middle = (index..<last + 1, head..<tail)
         }
         guard takes(steps), !undecided.isEmpty else { return false }
+        if undecided.count == 1, placeCount < PatternPlaces.countMax,
+            let isFound = search(text.extracting(middle.text), for: patterns.extracting(middle.pattern))
+        {
+            return !takes(text.count + 256) || isFound
+        }
         var carries = [UInt8](repeating: 0, count: placeCount > PatternPlaces.countMax ? text.count : 0)
         return PatternPlaces.contains(patterns, undecided, isDense: true) { places in
             // What has become too much counts for nothing, so it can end here.
             !takes(text.count + 256) || (carries.isEmpty ? places.match(text) : places.match(text, &carries))
         }
+    }
+
+    /// Matches a pattern of the form `*letters*`, such as the end of `logs-*/*`, without building `PatternPlaces`.
+    /// - Returns: nil for any other form, or if the search could cost more than it saves.
+    private static func search(_ text: Span<UInt8>, for pattern: Span<UInt16>) -> Bool? {
+        let count = pattern.count - 2
+        guard count > 0, count * text.count <= 512, pattern[0] == many, pattern[count + 1] == many else { return nil }
+        for index in 1...count where pattern[index] > 0xFF { return nil }
+        for start in 0..<max(0, text.count - count + 1) {
+            var matched = 0
+            while matched < count, pattern[matched + 1] == UInt16(text[start + matched]) { matched += 1 }
+            if matched == count { return true }
+        }
+        return false
     }
 }
 
