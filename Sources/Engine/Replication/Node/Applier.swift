@@ -68,8 +68,10 @@ final class Applier: Sendable {
     private let metrics: ReplicationMetrics
     private let onEvent: @Sendable (Event) -> Void
     private let queue = Monitor(Queue())
-    /// Held while a batch is applied; taking snapshots only asks for the store.
+    /// Held while a batch is applied, which never ends on a disk that hangs.
     private let state: Mutex<State>
+    /// `state.store`, for the Raft loop and the metrics, which must not wait for a batch.
+    private let currentStore: Mutex<RocksDBStore>
     private let thread = Mutex<PlainThread?>(nil)
 
     init(
@@ -78,6 +80,7 @@ final class Applier: Sendable {
         onEvent: @escaping @Sendable (Event) -> Void
     ) {
         state = Mutex(State(store: store, machine: machine))
+        currentStore = Mutex(store)
         self.storage = storage
         proposer = Proposer(node: configuration.nodeID, start: start)
         supportedVersion = configuration.replica.version
@@ -149,7 +152,7 @@ final class Applier: Sendable {
     }
 
     /// The store of now.
-    var store: RocksDBStore { state.withLock { $0.store } }
+    var store: RocksDBStore { currentStore.withLock { $0 } }
 
     // MARK: The thread
 
@@ -216,6 +219,7 @@ final class Applier: Sendable {
                         batch, to: &state.machine, in: state.store, within: limits, for: proposer)
                     // A replaced store closes with its last reader, so that no read fails.
                     state.store = done.store
+                    currentStore.withLock { $0 = done.store }
                     publish(state, done.report.effects)
                     return done.report
                 }
@@ -291,7 +295,7 @@ final class Applier: Sendable {
         return outcome == .isThere
     }
 
-    /// Nobody else changes the state before the entry is reported; the lock is for callers that ask for the store, which must not wait for so long.
+    /// Nobody else changes the state before the entry is reported, so the lock need not be held meanwhile.
     private func replaceState(_ replacement: StateReplacement, _ entry: Entry) throws(ApplyFailure) -> ApplyReport {
         let old = state.withLock { $0.store }
         var machine = state.withLock { $0.machine }
@@ -304,6 +308,7 @@ final class Applier: Sendable {
         } catch { throw .replacement(entry.index, reason: "\(error)") }
         guard let report else { preconditionFailure("a state was made of nothing") }
         state.withLock { $0 = State(store: store, machine: machine) }
+        currentStore.withLock { $0 = store }
         old.close()
         return report
     }
@@ -337,6 +342,7 @@ final class Applier: Sendable {
                 let machine = try ReplicatedStateMachine(loading: snapshot, supporting: supportedVersion)
                 let old = state.store
                 state = State(store: store, machine: machine)
+                currentStore.withLock { $0 = store }
                 old.close()
                 let isAwaited = machine.state.sessions.contains(where: proposer.owns)
                 let results = isAwaited ? try machine.results(of: proposer.node, in: snapshot) : []
