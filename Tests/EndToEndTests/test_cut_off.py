@@ -1,9 +1,12 @@
-"""A node that cannot reach a quorum says so, and clients can learn where else to go."""
+"""A node that cannot reach a quorum or apply writes says so, and clients can learn where else to go."""
 
 import contextlib
+import ctypes
+import os
 import queue
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from support.bodies import begin_upload
@@ -78,6 +81,48 @@ def test_a_node_that_is_cut_off_sends_its_clients_away(cluster, role):
         assert (early, node.client().request("GET", f"/app/early-{role.split()[0]}").status) == (REFUSED, 404)
     renewals.put(None)
     store.channel.close()
+
+
+@contextlib.contextmanager
+def frozen_applier(node):
+    seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+    (task,) = (each for each in Path(f"/proc/{node.process.pid}/task").iterdir() if (each / "comm").read_text() == "applier\n")
+    thread = int(task.name)
+    # A busy thread might hold a lock that it would not hold while waiting for a disk.
+    node.cluster.wait_until_equal()
+    wait_until(lambda: "(applier) S" in (task / "stat").read_text(), 60, "the applier is idle")
+    if ptrace(seize, thread, None, None) != 0:
+        pytest.skip("this host does not allow ptrace")
+    try:
+        assert ptrace(interrupt, thread, None, None) == 0
+        os.waitpid(thread, any_thread)
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
+
+
+def test_a_leader_that_stops_applying_hands_over_and_sends_its_clients_away(cluster):
+    node = cluster.wait_for_leader()
+    other = cluster.nodes[node.number % 3]
+    store = Store(other.grpc_address)
+    renewal = messages.KeepAliveRequest(leases=[store.GrantLease(ttl_ms=600_000).lease])
+    check = Store(node.grpc_address).channel.unary_unary("/grpc.health.v1.Health/Check")
+    problem = f'rustfs_metadata_node_problem{{node="{node.number}",problem="apply_stalled"}} 1'
+
+    with frozen_applier(node):
+        # The Raft loop would apply a smaller write itself.
+        store.PutObject(object={"bucket": "app", "key": "stalled"}, data=bytes(9000))
+        wait_until(lambda: other.status().get("leader_id") not in (None, 0, node.number), 30, "another node leads")
+        assert next(store.KeepAlive(iter([renewal]))).results[0].ttl_ms
+        wait_until(lambda: check(b"", timeout=60) == NOT_SERVING, 60, "the node sends its clients away")
+        wait_until(lambda: problem in other.admin("/metrics")[1], 60, other.status)
+        assert "stopped applying" in node.admin("/health/ready")[1]
+        assert [node.client().request(method, "/app/stalled").status for method in ("PUT", "GET")] == [503, 503]
+
+    wait_until(lambda: check(b"", timeout=60) == SERVING, 60, "the node serves")
+    assert node.client().request("GET", "/app/stalled").body == bytes(9000)
+    cluster.wait_until_ready()
 
 
 def test_neither_an_election_nor_a_freeze_fails_a_request(cluster):

@@ -56,9 +56,9 @@ extension RaftCore {
         failReads()
     }
 
-    /// A voter gives up on a silent leader by campaigning. A learner would otherwise believe in it for ever.
+    /// A voter gives up on a silent leader by campaigning. A node that cannot would otherwise believe in it for ever.
     package mutating func forgetSilentLeader() {
-        if electionElapsed >= 2 * settings.electionTicks, !configuration.hasVoter(id) { forgetLeader() }
+        if electionElapsed >= 2 * settings.electionTicks, isApplyStalled || !configuration.hasVoter(id) { forgetLeader() }
     }
 
     // MARK: Roles

@@ -11,6 +11,8 @@ extension RaftCore {
 
     mutating func receiveAppend(_ request: AppendRequest, from node: NodeID) {
         follow(node)
+        // As if it were lost, because the leader would answer a rejection by sending it again at once.
+        if isBacklogFull { return }
         // Late or repeated: all that is committed agrees, whatever comes from a leader.
         guard request.previousIndex >= log.commit else {
             send(.appendResponse(AppendResponse(index: log.commit)), to: node)

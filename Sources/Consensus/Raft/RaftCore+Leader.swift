@@ -4,7 +4,7 @@ package enum ProposalRefusal: Error, Hashable, Sendable, CustomStringConvertible
     case notLeader(NodeID?)
     /// Leadership is being handed over.
     case transferring(to: NodeID)
-    /// Too much is on its way to a quorum.
+    /// Too much is on its way to a quorum, or to the state machine.
     case tooMuchUncommitted
     case tooLarge(byteCount: Int)
     /// This node is no member any more, or is about to be none.
@@ -66,6 +66,7 @@ extension RaftCore {
         // either.
         guard leadership.leavingIndex == nil else { throw .removed }
         guard peers.position(of: id) != nil else { throw .notLeader(nil) }
+        guard !isBacklogFull else { throw .tooMuchUncommitted }
         if let transferTarget { throw .transferring(to: transferTarget) }
         guard largest <= settings.proposalByteCountMax else { throw .tooLarge(byteCount: largest) }
         let byteCount = payloadByteCount + count * settings.entryOverheadByteCount

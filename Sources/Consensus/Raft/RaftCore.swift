@@ -41,6 +41,10 @@ package struct RaftCore: Sendable {
     var random: RaftRandom
     /// The log cannot be written in time: this node neither leads nor campaigns.
     package internal(set) var isStorageStalled = false
+    /// The state machine is stuck while that of another voter works: this node does not campaign.
+    package var isApplyStalled = false
+    /// Too much of the log is committed and not applied: this node takes no more entries, in any role.
+    package var isBacklogFull = false
     /// A member has said that a change removed this node: it does not campaign any more. It still responds and votes: the
     /// configuration of a candidate may have it as a voter again.
     package internal(set) var isRemoved = false
@@ -103,6 +107,9 @@ package struct RaftCore: Sendable {
     /// The last entry that the log has forgotten.
     package var baseIndex: LogIndex { log.baseIndex }
 
+    /// The state machine is working on entries, as opposed to being idle or being replaced.
+    package var isApplying: Bool { log.handedToApply > log.applied && !writes.isInstalling }
+
     /// The log has a membership change that is not in force yet.
     package var hasUnappliedChange: Bool { log.firstChange(after: log.applied) != nil }
 
@@ -134,7 +141,7 @@ package struct RaftCore: Sendable {
     /// It may be elected: it is a voter, or would be by a change in its log. (A learner whose promotion is not applied may have
     /// the only log that the others could follow; it must win without itself in the configuration that is in force.)
     var isPromotable: Bool {
-        guard !isRemoved, !isStorageStalled, !writes.isInstalling else { return false }
+        guard !isRemoved, !isStorageStalled, !isApplyStalled, !writes.isInstalling else { return false }
         return configuration.hasVoter(id)
             || electorates.contains { $0.incoming.voters.contains(id) || $0.outgoing.voters.contains(id) }
     }

@@ -32,6 +32,10 @@ package struct ReplicaSettings: Sendable {
 
     /// A write to the log that takes longer makes a leader give up, and keeps a follower from campaigning.
     package var storageStallMilliseconds: UInt64 = 2000
+    /// The patience of `ApplyWatch`. Nil: the applier is not watched, and its backlog has no limit.
+    package var applyStallMilliseconds: UInt64?
+    /// Bytes of log that may be committed and not applied.
+    package var backlogByteCountMax: UInt64 = 1 << 30
     /// A leader ends the session of a node that was silent for so long; nil: never.
     package var sessionSilenceMilliseconds: UInt64? = 3_600_000
     /// A node that others call removed, and that no leader speaks to for so long, stops.

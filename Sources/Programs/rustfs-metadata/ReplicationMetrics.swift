@@ -18,7 +18,7 @@ extension PrometheusMetricsFactory {
                 .gauge("leader_id", "Id of the leader as known to this node; 0 if there is none.", status.leader ?? 0),
                 .gauge("ready", "1 while this node serves requests.", status.state == .ready ? 1 : 0),
                 .flag(
-                    "cut_off", "1 while this node refuses requests because it cannot reach a quorum.",
+                    "cut_off", "1 while this node refuses requests because it cannot reach a quorum or apply writes.",
                     engine.publication.isCutOff),
                 .gauge("nodes", "Members of the cluster, including learners.", status.peers.count),
                 .gauge(

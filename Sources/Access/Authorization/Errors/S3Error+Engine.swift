@@ -117,7 +117,8 @@ extension S3Error {
                 headers: [Detail("Retry-After", "1")])
         case .timeout where error == .cutOff:
             self.init(
-                "SlowDown", .serviceUnavailable, "This node cannot reach a quorum. Please try again, or use another node.",
+                "SlowDown", .serviceUnavailable,
+                "This node cannot reach a quorum or apply writes. Please try again, or use another node.",
                 headers: [Detail("Retry-After", "1")])
         case .timeout:
             self.init(

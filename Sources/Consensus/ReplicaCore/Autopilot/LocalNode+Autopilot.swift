@@ -12,7 +12,7 @@ extension LocalNode {
     /// The other voters that are ready and not draining, the best leader first.
     package var successors: [NodeID] {
         var ranks: [(flaw: Int, site: Int, distance: Int, node: NodeID)] = []
-        for node in core.configuration.voters where node != id && !isDraining(node) {
+        for node in core.configuration.voters where node != id && !isDraining(node) && !isApplyStalled(on: node) {
             let health = status(of: node, at: now)
             guard health == .healthy || health == .unhealthy, vitals(of: node)?.isReady != false else { continue }
             let isFit = health == .healthy && !isMarkedSlow(node) && slowMilliseconds(of: node) == nil
@@ -23,10 +23,14 @@ extension LocalNode {
         return ranks.sorted { $0 < $1 }.map { $0.node }
     }
 
+    /// Such a member would ignore a request to take over.
+    package func isApplyStalled(on node: NodeID) -> Bool { problems(of: node, at: now).contains(.applyStalled) }
+
     /// Refuses an operator's transfer that would only be undone.
     func objection(toLeader target: NodeID) -> CommandRefusal? {
         guard target != id, core.configuration.hasVoter(target) else { return nil }
         if isDraining(target) { return .because(.conflict, "node \(target) is draining") }
+        if isApplyStalled(on: target) { return .because(.conflict, "node \(target) has stopped applying writes") }
         guard let plan = activePlan else { return nil }
         if isMarkedSlow(target) { return .because(.conflict, "node \(target) is marked as slow; pause the autopilot first") }
         let site = topology.profile(of: id).site

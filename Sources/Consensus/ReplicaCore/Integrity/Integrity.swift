@@ -171,6 +171,7 @@ package struct Integrity: Sendable {
         else { return }
         let successor = local.core.peers.first { peer in
             !peer.isLearner && peer.isActive && peer.match >= local.core.commit && isSource(peer.node, local)
+                && !local.isApplyStalled(on: peer.node)
         }
         guard let successor else { return }
         handedOverAt = local.now

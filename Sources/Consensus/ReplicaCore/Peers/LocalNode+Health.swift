@@ -58,6 +58,7 @@ extension LocalNode {
             if peers.own.isOutsideStoreMissing { found.insert(.outsideStoreMissing) }
             if version >= .takeover { found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue)) }
             if peers.own.isDiskFull || peers.own.lacks.contains(.diskSpace) { found.insert(.diskFull) }
+            if core.isApplyStalled { found.insert(.applyStalled) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {

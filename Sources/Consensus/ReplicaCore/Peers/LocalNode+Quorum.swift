@@ -2,9 +2,6 @@ import Raft
 
 /// The evidence for `QuorumWatch`. It comes from messages that members exchange anyway, so older peers provide it too.
 extension LocalNode {
-    /// Requests that need a quorum end at the next tick, and no leader is given any more of them.
-    package var isCutOff: Bool { peers.quorum.isLost }
-
     mutating func watchQuorum() {
         guard let silence = settings.quorumSilenceMilliseconds, peers.quorum.isDue(silence: silence, at: now) else { return }
         peers.forgetQuestionsToUnheard(silence: silence, at: now)

@@ -16,6 +16,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     case rolledBack = 11
     case outsideStoreMissing = 12
     case diskFull = 13
+    case applyStalled = 14
 
     /// For documents, labels of metrics, and the log.
     package var name: String {
@@ -34,6 +35,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .rolledBack: "rolled_back"
         case .outsideStoreMissing: "outside_store_missing"
         case .diskFull: "disk_full"
+        case .applyStalled: "apply_stalled"
         }
     }
 
@@ -56,6 +58,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .rolledBack: "It was started from an older copy of its data and has lost writes that it acknowledged. Replace it."
         case .outsideStoreMissing: "Its configuration lacks an outside store that is in use. Add the store and restart it."
         case .diskFull: "Its disk is too full for some or all writes. Delete objects, or add space."
+        case .applyStalled: "It has stopped applying writes, so it sends its clients away. Check the disk of kv_path."
         }
     }
 

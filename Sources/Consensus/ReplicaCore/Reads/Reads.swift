@@ -188,7 +188,7 @@ struct Reads: Sendable {
         confirmed.removeAll { isExpired($0.read) }
     }
 
-    /// Ends all reads but those that only wait for committed entries to be applied.
+    /// Ends all reads but those that only wait for a working applier to reach a committed entry.
     @inline(never)
     private mutating func refuseWaiting(_ local: inout LocalNode) {
         let (commit, applied) = (local.core.commit, local.applied)
@@ -201,6 +201,9 @@ struct Reads: Sendable {
         }
         (unasked, asked, bounded) = ([], [], [])
         confirmed.removeAll { $0.index > commit }
+        guard local.core.isApplyStalled else { return }
+        for (_, read) in confirmed { local.effects.append(.completeRead(read.request.token, .failed(.cutOff))) }
+        confirmed = []
     }
 
     /// Why a read was not served whose index is not confirmed.

@@ -52,6 +52,8 @@ package struct LocalNode: Sendable {
     /// On the disk of the store; nil: not known.
     var freeByteCount: UInt64?
     var peers = Peers()
+    /// No quorum answers, or the applier is stalled. Requests that need them end at the next tick, and no leader is given more.
+    package internal(set) var isCutOff = false
     var clocks = MemberClocks()
     /// The driver has told what the wall clock says.
     var hasWallClock = false

@@ -25,6 +25,7 @@ package struct Replica: Sendable {
     private var proposals: Proposals
     private var reads = Reads()
     private var logWrites = LogWriteWatch()
+    private var applier: ApplySupervisor?
     private var snapshots: Snapshots
     private var membership = Membership()
     private var newcomer = NewcomerProgress()
@@ -45,6 +46,7 @@ package struct Replica: Sendable {
         local = try LocalNode(begin, settings)
         proposals = Proposals(session: SessionID(node: begin.identity.node, start: begin.start))
         snapshots = Snapshots(begin, committed: local.core.commit)
+        applier = settings.applyStallMilliseconds.map { ApplySupervisor(patience: $0) }
     }
 
     // MARK: What may be asked
@@ -234,10 +236,12 @@ package struct Replica: Sendable {
             logWrites.watch(&local)
             local.askForClocks()
             local.watchPeers()
+            if applier?.isDue(at: local.now) == true { applier?.look(snapshots.logSizes, &leadershipTransfer, &local) }
         } else {
             local.foundAloneIfDue()
         }
         local.watchQuorum()
+        local.isCutOff = local.peers.quorum.isLost || local.core.isApplyStalled
         proposals.tick(&local)
         reads.tick(&local)
         if local.isMember {

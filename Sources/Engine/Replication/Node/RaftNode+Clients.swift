@@ -15,7 +15,8 @@ extension RaftNode {
         publication.setCutOff(isCutOff)
         bodies.setCutOff(isCutOff)
         if isCutOff { endLeaseCalls() }
-        guard replica.local.isMember else { return }
+        // A stall is logged as a problem of the member.
+        guard replica.local.isMember, !replica.local.core.isApplyStalled else { return }
         logger.notice(
             isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node can reach a quorum")
     }

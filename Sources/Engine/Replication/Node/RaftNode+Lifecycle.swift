@@ -86,7 +86,7 @@ extension RaftNode {
                 let preferred = replica.local.successors.first { replica.local.core.progress(of: $0)?.isActive == true }
                 if let preferred { return preferred }
             }
-            let voters = replica.local.core.configuration.voters
+            let voters = replica.local.core.configuration.voters.filter { !replica.local.isApplyStalled(on: $0) }
             return replica.local.core.peers.filter { $0.node != identity.node && $0.isActive && voters.contains($0.node) }
                 .max { $0.match < $1.match }?.node
         }.get()

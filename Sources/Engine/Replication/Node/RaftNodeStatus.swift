@@ -202,6 +202,7 @@ extension RaftNode {
             return (.recovering, "the store is damaged and \(remedy)")
         }
         if replica.local.isTentative { return (.recovering, LocalNode.tentativeReason) }
+        if core.isApplyStalled { return (.recovering, "the store has stopped applying writes") }
         if replica.isCutOff {
             return (.recovering, core.leader == nil ? "there is no leader, and no quorum answers" : "no quorum answers")
         }

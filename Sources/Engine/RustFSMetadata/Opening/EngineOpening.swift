@@ -139,6 +139,7 @@ package enum EngineOpening {
         node.replica.raft.heartbeatTicks = max(1, heartbeat / tick)
         node.replica.raft.electionTicks = max(3, election / tick)
         node.replica.quorumSilenceMilliseconds = UInt64(max(1000, election) * 5 / 2)
+        node.replica.applyStallMilliseconds = UInt64(max(1000, election) * 3)
         node.replica.raft.fastCampaignTicks = 0...(40 / tick)
         node.replica.raft.fastRetryTicks = (50 / tick)...(150 / tick)
         node.replica.batchCountMax = cluster.batchCountMax

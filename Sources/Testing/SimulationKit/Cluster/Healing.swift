@@ -197,6 +197,7 @@ final class Healing: SimulationPart {
         try watch(leader, "nothing is wrong")
         guard simulation.healthyMembers.count >= 3 else { return try stopClients() }
         switch simulation.random.next(below: 3) {
+        case _ where leader.process?.replica.local.settings.applyStallMilliseconds != nil: try stallApplier(of: leader)
         case 0: try disturbMinority(leader)
         case 1: try slowFollower(leader)
         default: try stallLeader(leader)
@@ -293,6 +294,22 @@ final class Healing: SimulationPart {
         leader.diskSlowness = 1
         // What the disk was told to do takes as long as it does: the machine is started again.
         try simulation.stop(leader, losing: .power, reason: "its disk stood still")
+        simulation.schedule(.restart(leader.number), after: 10_000)
+    }
+
+    /// A leader that cannot apply must make way for one that can: nobody could renew a lease.
+    private func stallApplier(of leader: SimulatedNode) throws(InvariantViolation) {
+        leader.applierSlowness = 1_000_000
+        try simulation.run(for: Self.calmMicroseconds)
+        let hasWork = leader.process?.replica.local.core.isApplying == true
+        try simulation.run(for: 3 * Self.calmMicroseconds)
+        if hasWork, let local = leader.process?.replica.local, local.restore.preparation == nil, !local.successors.isEmpty {
+            try ensure(
+                .stallsHarmNobody, local.core.role != .leader && local.isCutOff,
+                "node \(leader.number) still leads or serves with an applier that stands still")
+        }
+        leader.applierSlowness = 1
+        try simulation.stop(leader, losing: .power, reason: "its applier stood still")
         simulation.schedule(.restart(leader.number), after: 10_000)
     }
 

@@ -17,6 +17,10 @@ extension Simulation {
         settings.unreachableMilliseconds = 600
         // In the other runs, requests wait through an outage as they do with a long election timeout.
         if self.settings.seed % 8 == 5 { settings.quorumSilenceMilliseconds = self.settings.layout == nil ? 500 : 1000 }
+        if self.settings.seed % 16 == 13 {
+            settings.applyStallMilliseconds = 300
+            if self.settings.hasTinyLimits { settings.backlogByteCountMax = 8_192 }
+        }
         settings.sessionSilenceMilliseconds = random.chance(1, in: 3) ? UInt64(random.next(in: 1_000...4_000)) : nil
         settings.membership.stepMilliseconds = 1_000
         settings.membership.catchUpMilliseconds = 3_000

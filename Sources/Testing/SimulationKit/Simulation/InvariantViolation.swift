@@ -96,7 +96,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .convergesWhenHealed: "a healed cluster converges, and everything that waits ends"
         case .leaderStaysInOffice: "a connected quorum keeps its leader"
         case .stallsHarmNobody:
-            "a leader with a stalled disk loses leadership; a slow follower slows no other node, and catches up"
+            "a leader with a stalled disk or applier loses leadership; a slow follower slows no other node, and catches up"
         case .noInternalError: "no node stops without a cause"
         case .referencedByDurableQuorum: "a body is on the disks of a quorum when the state begins to refer to it"
         case .referencedBodiesStay: "a referenced body is never deleted, and survives the loss of any minority"
