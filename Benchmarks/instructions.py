@@ -43,7 +43,9 @@ APPLYING = re.compile(r"\$s(11ReplicaCore22ReplicatedStateMachineV5apply_2in|13K
 # RocksDB's insertion into a memtable is not counted: it costs more the higher chance has made the skip list.
 BY_CHANCE = re.compile(r"_ZN7rocksdb14InlineSkipList.*6InsertILb")
 # With the full settings, a write also searches those skip lists several times. None of these functions calls another of them.
-SKIP_LIST_FUNCTIONS = ("6InsertILb", "18FindGreaterOrEqual", "12FindLessThan")
+# These are whole prefixes, because callgrind heeds only the first of several patterns that differ after a shared wildcard.
+SKIP_LIST = "7rocksdb14InlineSkipListIRKNS_11MemTableRep13KeyComparatorEE"
+SKIP_LIST_FUNCTIONS = (f"_ZN{SKIP_LIST}6InsertILb", f"_ZNK{SKIP_LIST}18FindGreaterOrEqual", f"_ZNK{SKIP_LIST}12FindLessThan")
 # NIO's RepeatedTask.reschedule0(), which follows each run of a periodic task.
 PERIODIC_TASK = re.compile(r"\$s7NIOCore12RepeatedTaskC11reschedule0.*F$")
 # RocksDBReclaimer.look(_:) runs too rarely for its cost to average out.
@@ -189,7 +191,7 @@ Sample = collections.namedtuple("Sample", "requests functions applying ticks tas
 class FullNode(CountedCluster):
     """A node with the full settings. It gets one request at a time, so that no batch depends on the speed of the host."""
 
-    callgrind_options = (*(f"--toggle-collect=*InlineSkipList*{name}*" for name in SKIP_LIST_FUNCTIONS), "--collect-atstart=yes")
+    callgrind_options = (*(f"--toggle-collect={name}*" for name in SKIP_LIST_FUNCTIONS), "--collect-atstart=yes")
 
     def __init__(self, directory):
         super().__init__(directory, make=ConfiguredCluster)
