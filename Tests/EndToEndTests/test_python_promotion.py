@@ -1,11 +1,15 @@
 """The Python client while one node of a site is promoted and the old majority keeps running."""
 
 import contextlib
+import shutil
+import socket
+import subprocess
 from unittest.mock import Mock
 
 import pytest
 from support.cluster import wait_until
 from support.rpc import Store, failure
+from support.server import BINARY
 from test_python_client import connect
 from test_sites import fill, promote_when_possible, put, request
 
@@ -60,10 +64,8 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster):
             with pytest.raises(r.LeaseLost, match="another cluster"):
                 lease.check()
 
-        late, misled = stack.enter_context(connect(new, old)), stack.enter_context(connect(old, new))
+        late, misled = stack.enter_context(connect(new, old)), stack.enter_context(connect(old, new, failover_timeout=60))
         late.put_object("docs", "late", b"")
-        misled.get_bucket("docs")
-        wait_until(lambda: misled._nodes.members.move_count, 60, "the client leaves the old majority")
         assert misled.get_object("docs", "late").body == b""
 
         fixed.close()
@@ -77,20 +79,83 @@ def test_a_client_uses_one_cluster_at_a_time(own_cluster):
             reader.get_object("docs", "k0", timeout=0.5)
 
 
-@pytest.mark.parametrize(("ours", "theirs", "after_survey", "after_refusal"), [
-    ([5], 0, "a", "a"), ([10], 9, "a", "a"), ([0], 5, "b", "b"), ([0], 0, "a", "b"), ([0, 9], 5, "a", "a"), ([9, 0], 5, "a", "a")])
-def test_epochs_decide_whether_a_client_moves(ours, theirs, after_survey, after_refusal):
-    def node(endpoint, cluster_id, is_learned):
-        return Mock(endpoint=endpoint, cluster_id=cluster_id, is_learned=is_learned)
+def abandon(cluster, promoted):
+    """Reinstates the other nodes."""
+    others = [node for node in cluster.nodes if node is not promoted]
+    for node in others:
+        node.kill()
+        subprocess.run([BINARY, "reinstate", "--data-dir", node.data, "--abandon", str(promoted.status()["cluster_id"])], check=True)
+    cluster.wait_until_ready(nodes=[node.start() for node in others])
+    wait_until(lambda: all((node.status() or {}).get("epoch") for node in others), 60, "the new epoch")
 
-    members = Members(["a", "b"], node, Mock(), False, None)
-    first, second = members.nodes
-    answers = [m.GetFeaturesResponse(cluster_id="1", cluster_epoch=f"{epoch:060}" if epoch else "") for epoch in ours]
-    members.note_features(first, answers[0])
-    refusal = r.Unavailable("", status=None)
-    refusal._other_cluster = "2", theirs
-    first.features.return_value, second.features.side_effect = answers[-1], refusal
-    members._survey()
-    assert members.current.endpoint == after_survey
-    members.note_failure(second, refusal)
-    assert members.current.endpoint == after_refusal
+
+def replace(cluster):
+    """Starts an empty cluster at the same addresses."""
+    for node in cluster.nodes:
+        node.kill()
+        shutil.rmtree(node.data)
+    cluster.proxy.apply()
+    cluster.start()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("event", ["reinstatement", "replacement"])
+def test_a_client_finds_the_right_cluster_after(own_cluster, event):
+    cluster = own_cluster(proxied=True).start()
+    old, _, new = cluster.nodes
+    fill(cluster)
+    with connect(new, old, discover=False, failover_timeout=60) as client:
+        client.get_bucket("docs")
+        cluster.proxy.apply([{"from": source, "to": target, "hold": True} for source, target in ((1, 3), (2, 3), (3, 1), (3, 2))])
+        promote_when_possible(new, "3")
+        if event == "reinstatement":
+            abandon(cluster, new)
+        else:
+            client.get_bucket("docs")
+            replace(cluster)
+        client.create_bucket("after")
+        assert request(old, "HEAD", "/after").status == 200
+
+
+def test_a_silent_endpoint_does_not_fail_the_first_call(server, bucket):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        frozen = Mock(grpc_address=f"127.0.0.1:{silent.getsockname()[1]}")
+        with connect(server, frozen, failover_timeout=3600) as client:
+            client.put_object(bucket, "k", b"")
+
+
+# A step has each endpoint's cluster and epoch, or "-" if it is down. A call reaches the one with "!". Without one, a survey runs.
+@pytest.mark.parametrize(("steps", "expected"), [
+    ("A0! B5 C9", "C"), ("A0! B0 -", "A"), ("_0! B5", "B"),  # The start. "_" is a node that names no cluster.
+    ("A0! A0, A0 B5", "B"), ("A0! A0 A0, - B5! C9", "C"), ("B5! A0, - A0!", "B"), ("B10! A9, - A9!", "B"),  # Promotions
+    ("A0! A0, A0 B0", "A"), ("A0! A0, A0 B0!", "B"),  # No epochs
+    ("A0! A0, B5! A9", "A"), ("A0! A0, B5 A9", "A"), ("A9! -, A0 B5", "A"), ("A0! A0, B5! -, B5 A9", "A"),  # Reinstatements
+    ("A0! A0 A0, A9 B5 B5, - B5! B5", "A"),
+    ("B5!, C0!", "C"), ("B5!, _0!", ""), ("B5! B5 B5, C0! C0 -", "C"), ("A0! B5, A0 C0!", "C"),  # Replacements
+    ("B5! B5, C0! -", "B"), ("B5! B5 B5, C0! C0 B5", "B"),  # Reimaged nodes
+    ("A0!, B5!, A0!", "B"),  # A load balancer in front of both
+])
+def test_which_cluster_a_client_chooses(steps, expected):
+    def open_node(endpoint, cluster_id, is_learned):
+        def features(_deadline=None):
+            state, error = states[int(endpoint)].rstrip("!"), r.Unavailable("", status=None)
+            if state != "-":
+                name, epoch = error._other_cluster = state[0].strip("_"), int(state[1:])
+                if node.cluster_id in ("", name):
+                    return m.GetFeaturesResponse(cluster_id=name, cluster_epoch=f"{epoch:060}" if epoch else "")
+            raise error
+
+        node = Mock(endpoint=endpoint, cluster_id=cluster_id, is_learned=is_learned, features=features)
+        return node
+
+    steps = [step.split() for step in steps.split(",")]
+    members = Members([str(number) for number in range(len(steps[0]))], open_node, Mock(), False, None, 60)
+    for states in steps:
+        if called := next((node for node, state in zip(members.nodes, states, strict=True) if "!" in state), None):
+            try:
+                members.note_features(called, called.features(), float("inf"))
+            except r.Unavailable as error:
+                members.note_failure(called, error, float("inf"))
+        else:
+            members._survey()
+    assert members.current.cluster_id == expected

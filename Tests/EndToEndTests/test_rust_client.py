@@ -14,6 +14,7 @@ import pytest
 from support.certificates import Certificate
 from support.cluster import Cluster
 from support.server import ROOT, USERS, Server, write_configuration
+from test_python_promotion import abandon, replace
 from test_sites import promote_when_possible
 
 CRATE = ROOT / "clients" / "rust"
@@ -103,6 +104,12 @@ class Driver:
         node, self.is_split = self._node(endpoint), True
         promote_when_possible(node, str(node.number))
 
+    def abandon(self, endpoint):
+        abandon(self.three, self._node(endpoint))
+
+    def replace(self):
+        replace(self.three)
+
     def freeze(self, endpoint):
         process = self._node(endpoint).process
         process.send_signal(signal.SIGSTOP)
@@ -129,7 +136,7 @@ def program():
     return path
 
 
-@pytest.mark.parametrize("name", TESTS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.long) if name.startswith("recovery::") else name for name in TESTS])
 def test_the_crate(program, driver, name):
     with subprocess.Popen(
         ["timeout", "300", program, "--exact", "--nocapture", name], env={**os.environ, "RUSTFS_TEST_DRIVER": "1"}, text=True,

@@ -11,10 +11,10 @@ use prost::Message;
 use tokio::time::{sleep_until, timeout_at, Instant};
 
 use crate::body::Upload;
-use crate::cluster::Stay;
+use crate::cluster::{Claim, Stay};
 use crate::nodes::Feature;
 use crate::transport::{Call, Channel, Received};
-use crate::{proto, Client, Credentials, Error, ErrorKind, Result};
+use crate::{Client, Credentials, Error, ErrorKind, Result};
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(50);
 /// The cluster remembers a request id long enough for a retry that begins within this time.
@@ -110,22 +110,15 @@ impl Response {
 }
 
 impl Client {
-    /// Asks one configured node, without moving the other calls there first.
-    pub(crate) async fn check_for_promotion(&self, endpoint: &Arc<str>) -> Result<()> {
-        let mut attempts = Attempts { client: self, deadline: Instant::now() + self.timeout, id: String::new(), number: 0 };
-        let credentials = attempts.credentials().await?;
-        let channel = within(attempts.deadline, endpoint, self.shared.transport.channel(endpoint)).await?;
-        let result = attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await;
-        if let Some((id, epoch)) = result.as_ref().err().and_then(Error::other_cluster) {
-            let mut nodes = self.nodes();
-            // Only a newer cluster is a reason to leave a configured node that works.
-            if nodes.is_at_learned() || nodes.cluster.is_superseded_by(epoch) {
-                nodes.follow(endpoint, id, epoch);
-            }
+    /// Asks one node, without moving the other calls there first.
+    pub(crate) async fn claim_of(&self, endpoint: &Arc<str>, deadline: Instant) -> Option<Claim> {
+        let mut attempts = Attempts { client: self, deadline, id: String::new(), number: 0 };
+        let credentials = attempts.credentials().await.ok()?;
+        let channel = within(deadline, endpoint, self.shared.transport.channel(endpoint)).await.ok()?;
+        match attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await {
+            Ok(response) => Some(Claim::in_answer(endpoint, &response.first().ok()?)),
+            Err(error) => Claim::in_refusal(endpoint, &error),
         }
-        let features: proto::GetFeaturesResponse = result?.first()?;
-        self.nodes().cluster.note_epoch(&features.cluster_id, &features.cluster_epoch);
-        Ok(())
     }
 
     pub(crate) async fn call(&self, mut request: Request) -> Result<Response> {
@@ -205,8 +198,8 @@ impl Attempts<'_> {
         };
         let mut visit = Visit { client: self.client, endpoint: &endpoint, stay, was_served: false };
         let result = self.at_node(&mut visit, request, credentials).await;
-        if let Some((id, epoch)) = result.as_ref().err().and_then(Error::other_cluster) {
-            visit.was_served = self.client.nodes().follow(&endpoint, id, epoch);
+        if let Some(claim) = result.as_ref().err().and_then(|error| Claim::in_refusal(&endpoint, error)) {
+            Box::pin(self.client.consider(claim, self.deadline)).await;
         }
         result
     }
@@ -221,13 +214,17 @@ impl Attempts<'_> {
         let missing = || needs.filter(|&feature| !client.nodes().has(feature));
         if !is_member || lacks_cluster || missing().is_some() {
             let features = match Box::pin(self.exchange(endpoint, &channel, &mut Request::features(), credentials)).await {
-                Ok(response) => response.first()?,
+                Ok(response) => Some(response.first()?),
                 Err(error) if !is_member => return Err(error.with_kind(ErrorKind::Unavailable)),
-                Err(error) if error.kind() == ErrorKind::Unsupported => Default::default(),
+                Err(error) if error.kind() == ErrorKind::Unsupported => Some(Default::default()),
+                // A node without a quorum may still serve a weaker request.
+                Err(error) if needs.is_none() && error.code() == "ServiceUnavailable" => None,
                 Err(error) => return Err(error),
             };
-            client.nodes().learn(endpoint, features)?;
-            channel.is_checked().store(true, Relaxed);
+            if let Some(features) = features {
+                Box::pin(client.learn(endpoint, features, self.deadline)).await?;
+                channel.is_checked().store(true, Relaxed);
+            }
             if let Some(feature) = missing() {
                 return Err(feature.missing());
             }

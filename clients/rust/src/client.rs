@@ -22,6 +22,8 @@ pub(crate) struct Shared {
     pub transport: Box<dyn Transport>,
     pub credentials: Box<dyn CredentialsProvider>,
     pub failover_timeout: Duration,
+    /// Held while the client chooses its cluster.
+    pub choosing: Arc<tokio::sync::Mutex<()>>,
     nodes: Mutex<Nodes>,
     member_task: OnceLock<Option<[Task; 2]>>,
 }
@@ -107,15 +109,15 @@ impl Client {
             let client = Self { timeout: shared.failover_timeout, shared };
             let endpoints = client.nodes().due_for_check(round);
             for endpoint in endpoints {
-                // It is probably still down.
-                let _ = client.check_for_promotion(&endpoint).await;
+                client.check_for_promotion(&endpoint).await;
             }
         }
     }
 
     async fn refresh_members(self) -> Result<()> {
         let response = self.call(Request::features()).await?;
-        self.nodes().learn(&response.endpoint, response.first()?)
+        let features = response.first()?;
+        self.learn(&response.endpoint, features, tokio::time::Instant::now() + self.timeout).await
     }
 }
 
@@ -190,6 +192,7 @@ impl Builder {
             Network::Custom(transport, uses_tls) => (transport, uses_tls),
         };
         let nodes = Mutex::new(Nodes::new(endpoints, learns_members, uses_tls)?);
-        Ok(Client { shared: Arc::new(Shared { transport, credentials, failover_timeout, nodes, member_task: OnceLock::new() }), timeout })
+        let shared = Shared { transport, credentials, failover_timeout, choosing: Arc::default(), nodes, member_task: OnceLock::new() };
+        Ok(Client { shared: Arc::new(shared), timeout })
     }
 }

@@ -2,6 +2,7 @@
 
 mod body;
 mod calls;
+mod choice;
 mod client;
 mod cluster;
 mod credentials;

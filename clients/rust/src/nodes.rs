@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Claim, Cluster};
 use crate::{proto, Error, ErrorKind, Result};
 
 /// Something that earlier releases refuse or silently ignore.
@@ -33,6 +33,7 @@ pub(crate) struct Nodes {
     is_confirmed: bool,
     features: proto::GetFeaturesResponse,
     pub cluster: Cluster,
+    pub has_chosen: bool,
     learns_members: Option<bool>,
     /// A configured endpoint is a member's own loopback address, rather than that of a tunnel or a proxy.
     is_cluster_local: bool,
@@ -55,6 +56,7 @@ impl Nodes {
             is_confirmed: false,
             features: Default::default(),
             cluster: Cluster::new(),
+            has_chosen: false,
             learns_members,
             is_cluster_local: false,
             uses_tls,
@@ -73,9 +75,9 @@ impl Nodes {
         self.endpoints[self.current].clone()
     }
 
-    /// Without the task that learns members, a client that only reads would never learn its cluster, and could fail over to another one.
+    /// The first endpoint may be in a superseded cluster, so even a read waits for the choice.
     pub fn must_ask_for_cluster(&self) -> bool {
-        self.cluster.id.is_empty() && self.configured_count > 1 && !self.learns_members()
+        self.cluster.id.is_empty() && self.configured_count > 1
     }
 
     pub fn is_configured(&self, endpoint: &Arc<str>) -> bool {
@@ -104,9 +106,7 @@ impl Nodes {
     pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
         // An earlier release names no cluster.
         let names_cluster = !features.cluster_id.is_empty();
-        let (id, epoch) = (&*features.cluster_id, &*features.cluster_epoch);
-        self.cluster.note_epoch(id, epoch);
-        let is_ours = names_cluster && (*id == *self.cluster.id || self.follow(source, id, epoch));
+        let is_ours = names_cluster && features.cluster_id == *self.cluster.id;
         if !is_ours && (names_cluster || !self.is_configured(source)) {
             self.leave(source);
             return Err(Error::new(ErrorKind::Unavailable, format!("{source} belongs to another cluster")));
@@ -144,21 +144,26 @@ impl Nodes {
     /// The configured endpoints to ask for a promotion in this round. Having left them all makes one more likely.
     pub fn due_for_check(&self, round: u64) -> Vec<Arc<str>> {
         let is_due = self.is_at_learned() || round % 5 == 0 && self.configured_count > 1 && !self.cluster.id.is_empty();
-        let mut due = self.endpoints[..if is_due { self.configured_count } else { 0 }].to_vec();
-        // Our own epoch comes first, since a reinstatement raises it.
-        due.sort_by_key(|endpoint| *endpoint != self.endpoints[self.current]);
-        due
+        self.endpoints[..if is_due { self.configured_count } else { 0 }].to_vec()
     }
 
-    /// Moves to the cluster that a node has named, and returns whether it did. Only a configured node can say which cluster is ours.
-    pub fn follow(&mut self, source: &Arc<str>, cluster_id: &str, epoch: &str) -> bool {
-        let has_moved = self.is_configured(source) && self.cluster.move_to(cluster_id, epoch);
-        if has_moved {
+    /// Returns whether the claim calls for a choice. Only a configured node can say which cluster is ours.
+    pub fn note(&mut self, claim: &Claim) -> bool {
+        let is_configured = self.is_configured(&claim.endpoint);
+        self.cluster.note(claim, is_configured);
+        is_configured && (!self.has_chosen || self.cluster.is_challenged_by(claim))
+    }
+
+    pub fn choose(&mut self, claims: &[Claim]) {
+        claims.iter().for_each(|claim| _ = self.note(claim));
+        if let Some(chosen) = self.cluster.choose(claims, &self.endpoints[..self.configured_count]) {
+            self.cluster.move_to(chosen);
             self.endpoints.truncate(self.configured_count);
-            self.current = self.endpoints.iter().position(|endpoint| endpoint == source).unwrap_or(0);
+            self.current = self.endpoints.iter().position(|endpoint| *endpoint == chosen.endpoint).unwrap_or(0);
             self.features = Default::default();
+            claims.iter().for_each(|claim| _ = self.note(claim));
         }
-        has_moved
+        self.has_chosen = true;
     }
 }
 

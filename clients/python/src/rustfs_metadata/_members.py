@@ -11,7 +11,8 @@ import threading
 import weakref
 from collections.abc import Callable, Sequence
 
-from ._clock import Alarms, now
+from ._clock import Alarms, now, until
+from ._cluster import Claim, Cluster
 from ._generated import metadata_pb2 as m
 from ._node import Node
 from .errors import MetadataError
@@ -21,6 +22,8 @@ _PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 1.0, 30.0
 _LEARNED_COUNT_MAX = 16
 # The longest pause while another given endpoint could be promoted.
 _PROMOTION_SECONDS = 5.0
+# The longest that a silent endpoint delays the first call.
+_START_SECONDS_MAX = 2.0
 
 
 def _is_loopback(endpoint: str) -> bool:
@@ -39,8 +42,23 @@ def _aliases(endpoint: str) -> set[object]:
         return {endpoint}
 
 
-def _epoch(features: m.GetFeaturesResponse) -> int:
-    return int(features.cluster_epoch or 0)
+def _claim(features: m.GetFeaturesResponse) -> Claim:
+    return Claim(features.cluster_id, int(features.cluster_epoch or 0))
+
+
+def _spawn(work: Callable[..., None], *arguments: object) -> threading.Thread:
+    thread = threading.Thread(target=work, args=arguments, name="rustfs-members", daemon=True)
+    try:
+        thread.start()
+    except RuntimeError:
+        # No thread can start while the interpreter exits, and calls must still work then.
+        work(*arguments)
+    return thread
+
+
+def _join(thread: threading.Thread, deadline: float) -> None:
+    if thread.is_alive():
+        thread.join(until(deadline))
 
 
 class Members:
@@ -48,8 +66,9 @@ class Members:
 
     def __init__(
         self, endpoints: Sequence[str], connect: Callable[[str, str, bool], Node], alarms: Alarms, has_tls: bool, discover: bool | None,
+        failover_timeout: float,
     ) -> None:
-        self._connect, self._alarms, self._has_tls = connect, alarms, has_tls
+        self._connect, self._alarms, self._has_tls, self._failover_timeout = connect, alarms, has_tls, failover_timeout
         self._discovers, self._may_go_direct = discover is not False, bool(discover)
         # Even the check of the cluster id carries the keys, and only TLS shows who has an address by now.
         self._may_leave_host = has_tls or bool(discover)
@@ -58,7 +77,8 @@ class Members:
         # A node that is no longer asked may still have calls.
         self._opened = weakref.WeakSet(self._given)
         self._lock = threading.RLock()
-        self._cluster_id, self._epoch = "", 0
+        self._cluster, self._has_chosen = Cluster(), False
+        self._choosing: threading.Thread | None = None
         # Taken before any other lock.
         self._moving = threading.RLock()
         self._is_closed = False
@@ -84,7 +104,7 @@ class Members:
         with self._lock:
             if self.current is node:
                 self.current = to if to and to in self.nodes else self.after(node)
-            if self._cluster_id:
+            if self._cluster.id:
                 self._pause = _PAUSE_SECONDS
                 self._schedule(self._pause)
 
@@ -93,44 +113,85 @@ class Members:
         if self._due == math.inf and now() >= self._resumes:
             self._schedule(0)
 
-    def note_features(self, node: Node, features: m.GetFeaturesResponse) -> None:
-        """The surveys rest while no node names a cluster, as with a single node or an earlier release."""
-        if not features.cluster_id:
-            self._resumes = now() + _PAUSE_SECONDS_MAX
-        else:
-            self._follow(node, features.cluster_id, _epoch(features))
+    def note_features(self, node: Node, features: m.GetFeaturesResponse, deadline: float) -> bool:
+        """Returns whether the node may get a call. The surveys rest while no node names a cluster, as with a single node."""
+        is_first = not self._has_chosen
+        if features.cluster_id or is_first:
+            self._consider(node, _claim(features), deadline)
+        if features.cluster_id:
             self.note_answer()
+        elif not self._cluster.id:
+            self._resumes = now() + _PAUSE_SECONDS_MAX
+        return self._has_chosen and (features.cluster_id == self._cluster.id or not (features.cluster_id or is_first))
 
-    def note_failure(self, node: Node, error: MetadataError) -> None:
-        """Follows a given node that has refused a call because it is in another cluster."""
+    def note_failure(self, node: Node, error: MetadataError, deadline: float = 0) -> None:
+        """Considers a move if the node has refused a call because it is in another cluster."""
         if error._other_cluster:
-            self._follow(node, *error._other_cluster)
+            self._consider(node, Claim(*error._other_cluster), deadline)
 
-    def _follow(self, source: Node, cluster_id: str, epoch: int) -> None:
-        """Only an endpoint that the caller gave says which cluster is meant, and never one that ours supersedes."""
+    def _consider(self, source: Node, claim: Claim, deadline: float) -> None:
+        """Waits for the choice until `deadline`. It goes on after that, so that a short timeout neither prevents nor rushes a move."""
         with self._moving:
-            if cluster_id == self._cluster_id:
-                self._epoch = max(self._epoch, epoch)
+            self._cluster.note(source.endpoint, claim, source in self._given)
+            if source not in self._given or (self._has_chosen and not self._cluster.is_challenged_by(source.endpoint, claim)):
                 return
-            if self._is_closed or source not in self._given or epoch < self._epoch:
+            if len(self.nodes) == 1:
+                self._choose(source, {source.endpoint: claim})
                 return
-            self._epoch = epoch
-            if not self._cluster_id:
-                for node in self._given:
-                    node.cluster_id = cluster_id
-                self._cluster_id = cluster_id
-                return
+            if not (self._choosing and self._choosing.is_alive()):
+                at_start = min(self._failover_timeout / 10, _START_SECONDS_MAX, until(deadline) / 2)
+                ends = now() + (self._failover_timeout / 3 if self._has_chosen else at_start)
+                self._choosing = _spawn(lambda: self._choose(source, {**self._ask_others(source, ends), source.endpoint: claim}))
+            choosing = self._choosing
+        _join(choosing, deadline)
+
+    def _ask_others(self, source: Node, deadline: float) -> dict[str, Claim]:
+        claims = {}
+
+        def ask(endpoint: str) -> None:
+            # The usual connection may still be backing off from a node that has just restarted.
+            with contextlib.closing(self._connect(endpoint, self._cluster.id, False)) as node:
+                try:
+                    claims[endpoint] = _claim(node.features(deadline))
+                except MetadataError as error:
+                    if error._other_cluster:
+                        claims[endpoint] = Claim(*error._other_cluster)
+
+        for thread in [_spawn(ask, node.endpoint) for node in self.nodes if node is not source]:
+            _join(thread, deadline)
+        return claims.copy()
+
+    def _choose(self, source: Node, claims: dict[str, Claim]) -> None:
+        endpoints = [node.endpoint for node in self._given]
+
+        def note_all() -> None:
+            for endpoint, claim in claims.items():
+                self._cluster.note(endpoint, claim, endpoint in endpoints)
+
+        with self._moving:
+            note_all()
+            if not self._is_closed and (chosen := self._cluster.choose(source.endpoint, claims, endpoints)):
+                self._move(endpoints.index(chosen), claims[chosen])
+                note_all()
+            self._has_chosen = True
+
+    def _move(self, index: int, claim: Claim) -> None:
+        given = self._given
+        if self._cluster.id:
             for node in list(self._opened):
                 node.close()
             self.move_count += 1
             for reference in self.on_move:
                 if forget := reference():
                     forget()
-            given = [self._connect(node.endpoint, cluster_id, False) for node in self._given]
-            with self._lock:
-                self.current = given[self._given.index(source)]
-                self.nodes = self._given = given
-                self._cluster_id, self._opened = cluster_id, weakref.WeakSet(given)
+            given = [self._connect(node.endpoint, claim.id, False) for node in given]
+        else:
+            for node in given:
+                node.cluster_id = claim.id
+        with self._lock:
+            self._cluster.move_to(claim)
+            self.nodes = self._given = given
+            self.current, self._opened = given[index], weakref.WeakSet(given)
 
     def close(self) -> None:
         with self._moving, self._lock:
@@ -152,7 +213,7 @@ class Members:
             self._survey()
         with self._lock:
             self._due, self._resumes = math.inf, now() + _PAUSE_SECONDS_MAX
-            if self._cluster_id:
+            if self._cluster.id:
                 self._schedule(self._pause)
                 # At a learned node, writes are lost for as long as a promotion goes unnoticed.
                 self._pause = min(2 * self._pause, _PAUSE_SECONDS_MAX if self.current in self._given else _PAUSE_SECONDS)
@@ -172,16 +233,15 @@ class Members:
             return answers[node]
 
         def is_ours(node: Node) -> bool:
-            return bool(self._cluster_id) and ask(node).cluster_id == self._cluster_id
+            return bool(self._cluster.id) and ask(node).cluster_id == self._cluster.id
 
         given, current = self._given, self.current
-        # Our own epoch comes first, since a reinstatement raises it.
         for node in dict.fromkeys([current, *given]):
-            found = ask(node)
+            found = _claim(ask(node))
             # Only a newer cluster is a reason to leave a given node that works. A learned member just stands in for the given ones.
-            if found.cluster_id and (node is current or current.is_learned or _epoch(found) > self._epoch):
-                self._follow(node, found.cluster_id, _epoch(found))
-            if given is not self._given or not self._cluster_id:
+            if found.id and (is_ours(node) or node is current or current.is_learned or found.epoch > self._cluster.epoch):
+                self._consider(node, found, math.inf)
+            if given is not self._given or not self._cluster.id:
                 return
         if (source := next(filter(is_ours, [current, *self.nodes]), None)) is None:
             return
@@ -225,6 +285,6 @@ class Members:
         with self._moving:
             if self._is_closed:
                 raise ValueError("The client is closed.")
-            node = self._connect(endpoint, self._cluster_id, True)
+            node = self._connect(endpoint, self._cluster.id, True)
             self._opened.add(node)
             return node

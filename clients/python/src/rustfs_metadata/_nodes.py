@@ -77,12 +77,12 @@ class Nodes:
         self.keys = keys
         self._features: set[str] = set()
         self._features_expire = 0.0
-        # Without surveys, a client that only reads would never learn its cluster, and could fail over to another one.
-        self._asks_first = discover is False and len(endpoints) > 1
+        # The first endpoint may be in a superseded cluster, so even a read waits for the choice.
+        self._asks_first = len(endpoints) > 1
         alarms = Alarms()
         self.members = Members(
             endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
-            alarms, tls is not False, discover)
+            alarms, tls is not False, discover, failover_timeout)
         self.members.on_move.append(weakref.WeakMethod(self._forget_features))
 
     def _forget_features(self) -> None:
@@ -168,13 +168,15 @@ class Nodes:
     def has(self, feature: str, node: Node, timeout: float) -> bool:
         """`feature`: a flag of `GetFeaturesResponse`."""
         if feature not in self._features:
+            deadline = now() + timeout
             try:
                 answer = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, timeout, True)
             except MetadataError as error:
                 if error.status is not grpc.StatusCode.UNIMPLEMENTED:
                     raise
                 answer = m.GetFeaturesResponse()
-            self.members.note_features(node, answer)
+            if not self.members.note_features(node, answer, deadline):
+                raise Unavailable(f"{node.endpoint} is not known to be in the client's cluster.", status=grpc.StatusCode.UNAVAILABLE)
             self._features.update(field.name for field, value in answer.ListFields() if value is True)
             self._features_expire = now() + _FEATURES_SECONDS
         return feature in self._features
@@ -195,9 +197,15 @@ class Nodes:
             return rest
         began, feature = now(), new_feature(request)
         # The answer also names the cluster, which a watch must not outlast.
-        if feature or ((wants_id or self._asks_first or isinstance(request, m.WatchRequest)) and began >= self._features_expire):
-            if not self.has("coordination", node, rest) and feature:
-                raise _unsupported(feature, 11)
+        is_needed = feature or wants_id or isinstance(request, m.WatchRequest)
+        if feature or ((is_needed or self._asks_first) and began >= self._features_expire):
+            try:
+                if not self.has("coordination", node, rest) and feature:
+                    raise _unsupported(feature, 11)
+            except Unavailable as error:
+                # A node without a quorum may still serve a weaker request.
+                if is_needed or error.code != "ServiceUnavailable" or strong_level(request):
+                    raise
         return max(0.0, rest - (now() - began))
 
     def ask(
@@ -216,7 +224,7 @@ class Nodes:
                 return result
             except (Unavailable, OutcomeUnknown) as error:
                 failure = error
-                self.members.note_failure(node, error)
+                self.members.note_failure(node, error, deadline)
                 self.members.leave(node)
             except ValueError:
                 # gRPC starts no call on a closed connection.

@@ -3,6 +3,7 @@
 mod access;
 mod calls;
 mod failover;
+mod recovery;
 mod retries;
 mod split;
 

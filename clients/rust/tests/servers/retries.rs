@@ -273,3 +273,37 @@ async fn other_hosts_are_learned_only_with_tls_or_if_asked() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_lower_epoch_is_followed_only_if_it_has_replaced_our_cluster() -> Result<()> {
+    /// Every address but `down:1` leads to the one server, which first poses as a promoted cluster, and then refuses calls for that.
+    struct Replaced(Faulty, String, Arc<AtomicBool>);
+
+    #[async_trait]
+    impl Transport for Replaced {
+        async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
+            if endpoint == "down:1" && self.2.load(SeqCst) {
+                return Err(io::ErrorKind::ConnectionRefused.into());
+            }
+            self.0.channel(&self.1).await
+        }
+    }
+
+    let server = with_bucket("replaced").await?.endpoints().remove(0);
+    for (endpoints, follows) in [(&["a:1", "b:1", "down:1"][..], true), (&["a:1", "down:1"][..], false)] {
+        let is_replaced = Arc::new(AtomicBool::new(false));
+        let flag = is_replaced.clone();
+        let pose = move |method: &str, part: &mut Received| {
+            if let (false, Received::Message(features)) = (flag.fetch_or(method != "GetFeatures", SeqCst), part) {
+                *features = [&features[..], b"\x52\x017\x6a\x015"].concat().into();
+                // Cluster 7, epoch 5.
+            }
+            false
+        };
+        let transport = Replaced(Faulty(Http2::new(60 * SECOND), Arc::new(pose)), server.clone(), is_replaced);
+        let builder = Client::builder(endpoints.to_vec(), root()).transport(transport, false).learn_members(false);
+        let client = builder.failover_timeout(60 * SECOND).timeout(SECOND * if follows { 30 } else { 2 }).build()?;
+        assert_eq!(keys(&client, "replaced").await.is_ok(), follows);
+    }
+    Ok(())
+}

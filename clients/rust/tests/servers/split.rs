@@ -28,14 +28,8 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     assert!(!inherited.is_held());
     let late = fixed(&[new, old]).build()?;
     keys(&late, "split").await?;
-    let misled = Client::builder([old, new], root()).build()?;
-    keys(&misled, "split").await?;
-    let followed = async {
-        while !keys(&misled, "split").await.is_ok_and(|keys| keys == ["before", "learner"]) {
-            tokio::time::sleep(SECOND / 10).await;
-        }
-    };
-    tokio::time::timeout(60 * SECOND, followed).await.expect("the client stays with the old majority");
+    let misled = Client::builder([old, new], root()).failover_timeout(60 * SECOND).build()?;
+    assert_eq!(keys(&misled, "split").await?, ["before", "learner"]);
     keys(&reader, "split").await?;
 
     ask(&format!("kill {new}")).await;
