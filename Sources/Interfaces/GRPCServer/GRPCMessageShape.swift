@@ -7,7 +7,8 @@ import SwiftProtobuf
 /// The length of a message does not bound it: two bytes can stand for a structure of hundreds, and messages are decoded on an event loop.
 struct GRPCMessageShape: Sendable {
     private enum Field: Sendable {
-        case message(GRPCMessageShape, isRepeated: Bool)
+        /// Its shape is at that place in `nested`, so that looking at a field counts no references.
+        case message(UInt8, isRepeated: Bool)
         case text
         /// Of a map, which the decoder hashes.
         case key
@@ -28,8 +29,10 @@ struct GRPCMessageShape: Sendable {
     /// Deeper types are refused when the server starts. So are recursive ones.
     private static let depthMax = 16
 
-    /// By number. The others are unknown.
-    private var fields: [UInt64: Field] = [:]
+    /// The others are unknown. Searching so few is faster than hashing.
+    private var fields: [(number: UInt64, kind: Field)] = []
+    /// At most 64, so that each has a bit in a word.
+    private var nested: [GRPCMessageShape] = []
 
     /// For methods without a description: their requests must be short.
     static let short = GRPCMessageShape()
@@ -60,15 +63,17 @@ struct GRPCMessageShape: Sendable {
     private init(_ name: String, _ types: [String: Google_Protobuf_DescriptorProto], depth: Int) throws {
         guard let type = types[name], depth < Self.depthMax else { throw BinaryDecodingError.messageDepthLimit }
         for field in type.field {
-            fields[UInt64(field.number)] =
+            let kind: Field =
                 switch field.type {
-                case .message:
-                    .message(
-                        try GRPCMessageShape(field.typeName, types, depth: depth + 1), isRepeated: field.label == .repeated)
+                case .message: .message(UInt8(nested.count), isRepeated: field.label == .repeated)
                 case .string: type.options.mapEntry && field.number == 1 ? .key : .text
                 case .bytes: .bytes
                 default: .numbers
                 }
+            fields.append((UInt64(field.number), kind))
+            guard field.type == .message else { continue }
+            guard nested.count < UInt64.bitWidth else { throw BinaryDecodingError.malformedProtobuf }
+            nested.append(try GRPCMessageShape(field.typeName, types, depth: depth + 1))
         }
     }
 
@@ -80,7 +85,7 @@ struct GRPCMessageShape: Sendable {
             return nil
         }
         if fields.isEmpty { return GRPCStatus(.invalidArgument, "This call accepts at most \(Self.shortByteCountMax) bytes.") }
-        if fits(message, &count) { return nil }
+        if fits(message.readableBytesUInt8Span, &count) { return nil }
         return GRPCStatus(
             .invalidArgument,
             "A message must be well-formed, with at most \(Self.fieldCountMax) fields (\(Self.ownFieldCountMax) per list), "
@@ -89,29 +94,29 @@ struct GRPCMessageShape: Sendable {
     }
 
     /// Walks the wire format. What the decoder might read in another way does not fit.
-    private func fits(_ message: ByteBuffer, _ count: inout Int) -> Bool {
-        var (rest, ownCount) = (message, 0)
-        var singleMessages: [UInt64] = []
-        while rest.readableBytes > 0 {
-            guard let tag = rest.readVarint() else { return false }
+    private func fits(_ message: Span<UInt8>, _ count: inout Int) -> Bool {
+        var (offset, ownCount) = (0, 0)
+        var singleMessages: UInt64 = 0
+        while offset < message.count {
+            guard let tag = message.varint(at: &offset) else { return false }
             let (number, wireType) = (tag >> 3, tag & 7)
             var weight = 1
-            switch (wireType, fields[number]) {
-            case (0, nil), (0, .numbers?): guard rest.readVarint() != nil else { return false }
+            switch (wireType, fields.first { $0.number == number }?.kind) {
+            case (0, nil), (0, .numbers?): guard message.varint(at: &offset) != nil else { return false }
             case (1, nil), (1, .numbers?), (5, nil), (5, .numbers?):
-                guard rest.readSlice(length: wireType == 1 ? 8 : 4) != nil else { return false }
+                offset += wireType == 1 ? 8 : 4
+                guard offset <= message.count else { return false }
             case (2, let field):
-                guard let length = rest.readVarint(), let value = rest.readSlice(length: Int(clamping: length)) else {
-                    return false
-                }
+                guard let range = message.delimitedRange(at: &offset) else { return false }
+                let value = message.extracting(range)
                 switch field {
-                case .message(let shape, let isRepeated)?:
+                case .message(let place, let isRepeated)?:
                     // The decoder would merge a second one into a copy of the first.
-                    guard !singleMessages.contains(number), shape.fits(value, &count) else { return false }
-                    if !isRepeated { singleMessages.append(number) }
+                    guard singleMessages & (1 << place) == 0, nested[Int(place)].fits(value, &count) else { return false }
+                    if !isRepeated { singleMessages |= 1 << place }
                 case .text?: guard Self.isText(value, nonASCIIRunMax: Self.nonASCIIRunMax) else { return false }
                 case .key?: guard Self.isText(value, nonASCIIRunMax: 0) else { return false }
-                case .numbers?: weight += value.readableBytes
+                case .numbers?: weight += value.count
                 case .bytes?, nil: break
                 }
             default: return false
@@ -122,8 +127,7 @@ struct GRPCMessageShape: Sendable {
         return true
     }
 
-    private static func isText(_ value: ByteBuffer, nonASCIIRunMax: Int) -> Bool {
-        let bytes = value.readableBytesUInt8Span
+    private static func isText(_ bytes: Span<UInt8>, nonASCIIRunMax: Int) -> Bool {
         guard bytes.count <= textByteCountMax else { return false }
         var run = 0
         for index in bytes.indices {
@@ -136,23 +140,35 @@ struct GRPCMessageShape: Sendable {
 
 extension ByteBuffer {
     /// False if the message certainly has no field at this path of numbers. Meant for messages that hold only other messages.
-    func mayHaveField(at path: ArraySlice<UInt64>) -> Bool {
+    func mayHaveField(at path: ArraySlice<UInt64>) -> Bool { readableBytesUInt8Span.mayHaveField(at: path) }
+}
+
+extension Span<UInt8> {
+    fileprivate func mayHaveField(at path: ArraySlice<UInt64>) -> Bool {
         guard let number = path.first else { return true }
-        var rest = self
-        while rest.readableBytes > 0 {
-            guard let tag = rest.readVarint(), tag & 7 == 2, let length = rest.readVarint(),
-                let value = rest.readSlice(length: Int(clamping: length))
-            else { return true }
-            if tag >> 3 == number, value.mayHaveField(at: path.dropFirst()) { return true }
+        var offset = 0
+        while offset < count {
+            guard let tag = varint(at: &offset), tag & 7 == 2, let range = delimitedRange(at: &offset) else { return true }
+            if tag >> 3 == number, extracting(range).mayHaveField(at: path.dropFirst()) { return true }
         }
         return false
     }
 
+    /// Passes a length and that many bytes. Nil: they are cut short.
+    fileprivate func delimitedRange(at offset: inout Int) -> Range<Int>? {
+        guard let length = varint(at: &offset), length <= UInt64(count - offset) else { return nil }
+        let start = offset
+        offset += Int(length)
+        return start..<offset
+    }
+
     /// Nil: it is cut short, or longer than ten bytes.
-    fileprivate mutating func readVarint() -> UInt64? {
+    fileprivate func varint(at offset: inout Int) -> UInt64? {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard let byte = readInteger(as: UInt8.self) else { return nil }
+            guard offset < count else { return nil }
+            let byte = self[offset]
+            offset += 1
             value |= UInt64(byte & 0x7F) << shift
             if byte < 0x80 { return value }
         }
