@@ -61,6 +61,7 @@ extension MetadataService {
     ) async throws(S3Error) -> [PutContent] {
         let make = { @Sendable () throws(S3Error) -> [PutContent] in
             var contents: [PutContent] = []
+            contents.reserveCapacity(messages.count)
             for message in messages { contents.append(try PutContent(message)) }
             return contents
         }

@@ -115,15 +115,8 @@ extension MetadataService {
         do throws(EngineError) { outcome = try await engine.commitOnce(made) } catch { throw S3Error(error) }
         switch outcome {
         case .committed(let replies):
-            return (
-                steps,
-                zip(made, replies).compactMap { change, reply -> MetadataReply? in
-                    switch change {
-                    case .checkObject, .checkEmpty: nil
-                    default: reply
-                    }
-                }
-            )
+            guard made.contains(where: \.opType.isCheck) else { return (steps, replies) }
+            return (steps, zip(made, replies).compactMap { $0.opType.isCheck ? nil : $1 })
         case .refused(let change, let error):
             place = origins[change].place
             let request = steps[origins[change].place].request

@@ -55,6 +55,8 @@ package struct RequestRecord: FieldRecord {
     }
 
     package func append(to bytes: inout [UInt8]) {
+        // Enough for replies to puts.
+        bytes.reserveCapacity(bytes.count + 160 + 72 * replies.count)
         bytes.appendLittleEndian(expiresMilliseconds)
         bytes.appendLittleEndian(parameters)
         bytes.appendLittleEndian(attempt)

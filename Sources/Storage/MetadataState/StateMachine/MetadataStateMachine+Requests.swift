@@ -82,8 +82,10 @@ extension MetadataStateMachine {
         _ attempt: RequestAttempt, _ operation: MetadataOperation, _ outcome: MetadataOutcome,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
+        let changes = operation.payload.changes
         var replies: [MetadataReply] = []
-        for (change, result) in zip(operation.payload.changes, outcome.results) {
+        replies.reserveCapacity(changes.count)
+        for (change, result) in zip(changes, outcome.results) {
             if case .success(let reply) = result, !change.opType.isCheck { replies.append(reply) }
         }
         // What only reads can be done again, and its replies may be large.
