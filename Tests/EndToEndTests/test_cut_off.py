@@ -113,7 +113,7 @@ def test_a_leader_that_stops_applying_hands_over_and_sends_its_clients_away(clus
     with frozen_applier(node):
         # The Raft loop would apply a smaller write itself.
         store.PutObject(object={"bucket": "app", "key": "stalled"}, data=bytes(9000))
-        wait_until(lambda: other.status().get("leader_id") not in (None, 0, node.number), 30, "another node leads")
+        wait_until(lambda: (other.status() or {}).get("leader_id") not in (None, 0, node.number), 30, "another node leads")
         assert next(store.KeepAlive(iter([renewal]))).results[0].ttl_ms
         wait_until(lambda: check(b"", timeout=60) == NOT_SERVING, 60, "the node sends its clients away")
         wait_until(lambda: problem in other.admin("/metrics")[1], 60, other.status)
