@@ -5,6 +5,8 @@ extension KeyValueStoreError {
     /// Classifies a message of RocksDB: the C interface hands out its status as text only, "Code: [subcode: ]what: where".
     init(rocksDB message: String, path: String) {
         let code = Self.code(ofRocksDB: message)
+        // This is only a cache miss of a read from memory, and frequent.
+        if code == .incomplete { self.init(code, message); return }
         // RocksDB blames the manifest for this kind of damage to a table.
         let unsorted = "properties unsorted"
         if message.contains(unsorted) {
