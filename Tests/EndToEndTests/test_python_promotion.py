@@ -124,6 +124,16 @@ def test_a_silent_endpoint_does_not_fail_the_first_call(server, bucket):
             client.put_object(bucket, "k", b"")
 
 
+def test_a_promoted_node_that_is_slow_at_the_start_is_found_without_surveys():
+    old, new = m.GetFeaturesResponse(cluster_id="A"), m.GetFeaturesResponse(cluster_id="B", cluster_epoch="5")
+    features = Mock(side_effect=[r.Unavailable("too late"), new])
+    members = Members(
+        ["old", "new"], lambda endpoint, cluster, _: Mock(endpoint=endpoint, cluster_id=cluster, features=features),
+        Mock(), False, False, 60)
+    members.note_features(members.current, old, float("inf"))
+    wait_until(lambda: members.current.cluster_id == "B", 10, "the move")
+
+
 # A step has each endpoint's cluster and epoch, or "-" if it is down. A call reaches the one with "!". Without one, a survey runs.
 @pytest.mark.parametrize(("steps", "expected"), [
     ("A0! B5 C9", "C"), ("A0! B0 -", "A"), ("_0! B5", "B"),  # The start. "_" is a node that names no cluster.

@@ -46,12 +46,22 @@ impl Client {
         if let Ok(turn) = self.shared.choosing.clone().try_lock_owned() {
             let (client, now, failover) = (self.clone(), Instant::now(), self.shared.failover_timeout);
             let at_start = START_WAIT_MAX.min(failover / 10).min(deadline.saturating_duration_since(now) / 2);
-            let ends = now + if self.nodes().has_chosen { failover / 3 } else { at_start };
+            let is_first = !self.nodes().has_chosen;
+            let ends = now + if is_first { at_start } else { failover / 3 };
             tokio::spawn(async move {
-                let mut claims = client.ask_others(&claim.endpoint, ends).await;
+                let source = claim.endpoint.clone();
+                let mut claims = client.ask_others(&source, ends).await;
                 claims.push(claim);
                 client.nodes().choose(&claims);
                 drop(turn);
+                if is_first && claims.len() < client.endpoints().len() && !client.nodes().learns_members() {
+                    // No later check would find a promoted node that was merely too slow for the first call.
+                    let claims = client.ask_others(&source, Instant::now() + failover).await;
+                    let mut nodes = client.nodes();
+                    if !nodes.cluster.id.is_empty() && claims.iter().any(|claim| nodes.cluster.is_superseded_by(&claim.epoch)) {
+                        nodes.choose(&claims);
+                    }
+                }
             });
         }
         drop(timeout_at(deadline, self.shared.choosing.lock()).await);

@@ -173,7 +173,16 @@ class Members:
             if not self._is_closed and (chosen := self._cluster.choose(source.endpoint, claims, endpoints)):
                 self._move(endpoints.index(chosen), claims[chosen])
                 note_all()
-            self._has_chosen = True
+            is_first, self._has_chosen = not self._has_chosen, True
+        if is_first and self._cluster.id and len(claims) < len(endpoints) and not (self._discovers or self._is_closed):
+            _spawn(self._ask_again, source)
+
+    def _ask_again(self, source: Node) -> None:
+        """Without surveys, nothing else would find a promoted node that was merely too slow for the first call."""
+        claims = self._ask_others(source, now() + self._failover_timeout)
+        with self._moving:
+            if any(claim.epoch > self._cluster.epoch for claim in claims.values()):
+                self._choose(source, claims)
 
     def _move(self, index: int, claim: Claim) -> None:
         given = self._given

@@ -1,6 +1,25 @@
 //! One node of three is promoted, and the old majority keeps running.
 
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::Arc;
+
+use rustfs_metadata_client::transport::{Channel, Http2, Transport};
+
 use crate::*;
+
+/// The first connection to this endpoint times out.
+struct SlowStart(Http2, String, AtomicBool);
+
+#[async_trait]
+impl Transport for SlowStart {
+    async fn channel(&self, endpoint: &str) -> io::Result<Arc<dyn Channel>> {
+        if endpoint == self.1 && !self.2.swap(true, SeqCst) {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        self.0.channel(endpoint).await
+    }
+}
 
 #[tokio::test]
 async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
@@ -31,6 +50,10 @@ async fn a_client_uses_one_cluster_at_a_time() -> Result<()> {
     let misled = Client::builder([old, new], root()).failover_timeout(60 * SECOND).build()?;
     assert_eq!(keys(&misled, "split").await?, ["before", "learner"]);
     keys(&reader, "split").await?;
+    let transport = SlowStart(Http2::new(60 * SECOND), new.clone(), default());
+    let distant = fixed(&[old, new]).failover_timeout(60 * SECOND).transport(transport, false).build()?;
+    let moved = async { while distant.get_object("split", "learner", default()).await.is_err() {} };
+    tokio::time::timeout(60 * SECOND, moved).await.expect("the client stays in the old cluster");
 
     ask(&format!("kill {new}")).await;
     for client in [both, late, misled] {
