@@ -18,7 +18,7 @@ extension RaftNode {
         // A stall is logged as a problem of the member.
         guard replica.local.isMember, !replica.local.core.isApplyStalled else { return }
         logger.notice(
-            isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node can reach a quorum")
+            isCutOff ? "The node cannot reach a quorum, and refuses the requests that need one" : "The node accepts requests")
     }
 
     /// Called on the loop when an input of `epochForClients` has changed.
