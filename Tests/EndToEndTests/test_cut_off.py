@@ -125,6 +125,22 @@ def test_a_leader_that_stops_applying_hands_over_and_sends_its_clients_away(clus
     cluster.wait_until_ready()
 
 
+@pytest.mark.long
+def test_a_leader_that_stops_applying_ends_no_lease_that_it_could_not_renew(own_cluster):
+    cluster = own_cluster().start()
+    assert cluster.nodes[0].client().request("PUT", "/app").status == 200
+    node = cluster.wait_for_leader()
+    store = Store(cluster.nodes[node.number % 3].grpc_address)
+    # After this, the leader keeps the leases and has nothing to write about them.
+    next(store.KeepAlive(iter([messages.KeepAliveRequest(leases=[store.GrantLease(ttl_ms=600_000).lease])])))
+    # It falls due before the stall is noticed.
+    renewal = messages.KeepAliveRequest(leases=[store.GrantLease(ttl_ms=2500).lease])
+    with frozen_applier(node):
+        store.PutObject(object={"bucket": "app", "key": "stalled"}, data=bytes(9000))
+        assert next(store.KeepAlive(iter([renewal]))).results[0].ttl_ms
+    cluster.wait_until_ready()
+
+
 def test_neither_an_election_nor_a_freeze_fails_a_request(cluster):
     leader = cluster.wait_for_leader()
     follower, client = cluster.nodes[leader.number % 3], leader.client(60)

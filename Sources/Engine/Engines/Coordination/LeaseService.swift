@@ -166,6 +166,11 @@ package final class LeaseService: Sendable {
         case .rest: return .wait(.milliseconds(LeaseKeeper.slotMilliseconds))
         case .again: return .again
         case .write(let request):
+            if !request.expired.isEmpty {
+                // Keep-alives wait for such a read. A leader whose applier hangs renews nothing, but could still commit this.
+                _ = try await engine.read(.linearizable) { _ throws(MetadataReadError) in true }
+                guard isKeeping else { return nil }
+            }
             do throws(EngineError) { try await engine.writeUntilCancelled(request) } catch {
                 // Keep-alives need no space, but a new epoch would.
                 guard error.code == .noSpace else { throw error }
