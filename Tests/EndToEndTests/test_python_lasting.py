@@ -445,3 +445,24 @@ def test_an_older_cluster_is_not_asked_for_what_it_would_ignore(scripted):
             t.check_empty("b", "d/")
         assert client.get_bucket("b", read=r.Eventual()).consistency is None
     assert set(old.calls) == {"GetFeatures", "Watch", "GetBucket"}
+
+
+def test_a_weak_read_does_not_wait_for_features_that_need_a_quorum(scripted):
+    """They do below cluster version 11."""
+    node = scripted()
+    serve, held = node.service, grpc.unary_unary_rpc_method_handler(lambda _, context: stall(context))
+    node.service = lambda details: held if details.method.endswith("/GetFeatures") else serve(details)
+    with r.Client([node.grpc_address, "127.0.0.1:1"], access_key="a", secret_key="b", timeout=15) as client:
+        client.get_bucket("b", read=r.Eventual())
+        with pytest.raises(r.Unavailable):
+            client.get_bucket("b", timeout=0.3)
+    assert node.calls == ["GetBucket"]
+
+
+def test_a_weak_read_goes_to_a_node_that_refuses_its_features_without_a_quorum(scripted, monkeypatch):
+    node = scripted()
+    del node.answers["GetFeatures"]
+    monkeypatch.setattr(_node, "error_of", lambda *_, **__: r.Unavailable("No quorum.", code="SlowDown"))
+    with r.Client([node.grpc_address, "127.0.0.1:1"], access_key="a", secret_key="b", timeout=15) as client:
+        client.get_bucket("b", read=r.Eventual())
+    assert node.calls.count("GetBucket") == 1

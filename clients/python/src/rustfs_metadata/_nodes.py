@@ -165,12 +165,12 @@ class Nodes:
                 raise
             raise doubt from error
 
-    def has(self, feature: str, node: Node, timeout: float) -> bool:
-        """`feature`: a flag of `GetFeaturesResponse`."""
+    def has(self, feature: str, node: Node, timeout: float, patience: float = math.inf) -> bool:
+        """`feature`: a flag of `GetFeaturesResponse`. `patience`: how long this node may take to answer."""
         if feature not in self._features:
             deadline = now() + timeout
             try:
-                answer = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, timeout, True)
+                answer = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, min(timeout, patience), True)
             except MetadataError as error:
                 if error.status is not grpc.StatusCode.UNIMPLEMENTED:
                     raise
@@ -199,12 +199,17 @@ class Nodes:
         # The answer also names the cluster, which a watch must not outlast.
         is_needed = feature or wants_id or isinstance(request, m.WatchRequest)
         if feature or ((is_needed or self._asks_first) and began >= self._features_expire):
+            is_optional = not (is_needed or strong_level(request))
+            # Below cluster version 11, the answer waits for a quorum, which a weak read must not do.
+            is_hurried = is_optional and hasattr(request, "read")
+            patience = min(rest / 2, self.failover_timeout / 3) if is_hurried else math.inf
             try:
-                if not self.has("coordination", node, rest) and feature:
+                if not self.has("coordination", node, rest, patience) and feature:
                     raise _unsupported(feature, 11)
             except Unavailable as error:
                 # A node without a quorum may still serve a weaker request.
-                if is_needed or error.code != "ServiceUnavailable" or strong_level(request):
+                is_late = is_hurried and (error.code == "SlowDown" or error.status is grpc.StatusCode.DEADLINE_EXCEEDED)
+                if not (is_late or (is_optional and error.code == "ServiceUnavailable")):
                     raise
         return max(0.0, rest - (now() - began))
 
