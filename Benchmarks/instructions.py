@@ -52,7 +52,6 @@ PERIODIC_TASK = re.compile(r"\$s7NIOCore12RepeatedTaskC11reschedule0.*F$")
 RECLAIMING = re.compile(r"\$s13KeyValueStore16RocksDBReclaimerC4look.*F$")
 # What a count may differ from the table's.
 TOLERANCE = 0.03
-FULL_TOLERANCE = 0.08
 ROUNDS = 3
 # Long enough to hold several runs of the work that a node does once a second.
 IDLE_SECONDS = 3
@@ -305,14 +304,14 @@ def main():
                 print(f"  {own:>9.0f} {function[:150]}")
             if name in ("get", "put"):
                 hot |= {function for function, own in cost.items() if own >= 1} & node.symbols()
-            if abs(ratio - 1) > (FULL_TOLERANCE if name in FULL_ROWS else TOLERANCE):
+            if abs(ratio - 1) > TOLERANCE:
                 is_as_before = False
             if options.save:
                 table[name] = count
     if options.save:
         TABLE.write_text("".join(f"{name} {count}\n" for name, count in table.items()))
     elif not is_as_before:
-        say("A count differs by more than 3 % (8 % in the full rows). If that is meant: script/bench instructions --save")
+        say("A count differs by more than 3 %. If that is meant: script/bench instructions --save")
         sys.exit(1)
     if hot and platform.machine() == "x86_64":
         check_profile(hot)
