@@ -1,7 +1,7 @@
 import Raft
 
 /// A few cores whose messages and writes a test moves by hand, for assertions about what a core returns. What a script can show is a
-/// transcript (docs/transcripts.md).
+/// transcript (docs/internals/transcripts.md).
 struct Lab {
     struct Member {
         var core: RaftCore

@@ -2,7 +2,7 @@ import Foundation
 import SimulationKit
 import Testing
 
-/// A row of docs/named-cases.md.
+/// A row of docs/internals/named-cases.md.
 struct NamedCase: Sendable, CustomTestStringConvertible {
     /// Of the nearest row above that has one.
     let title: String
@@ -24,11 +24,11 @@ struct NamedCase: Sendable, CustomTestStringConvertible {
 
     static let all: [NamedCase] = {
         var cases: [NamedCase] = []
-        for line in (text("docs/named-cases.md") ?? "").split(separator: "\n") where line.contains("](../Tests/") {
+        for line in (text("docs/internals/named-cases.md") ?? "").split(separator: "\n") where line.contains("](../../Tests/") {
             let cells = line.split(separator: "|", omittingEmptySubsequences: false).map {
                 $0.trimmingCharacters(in: .whitespaces)
             }
-            guard cells.count == 5, let link = cells[2].firstRange(of: "](../") else { continue }
+            guard cells.count == 5, let link = cells[2].firstRange(of: "](../../") else { continue }
             cases.append(
                 NamedCase(
                     title: cells[1].isEmpty ? cases.last?.title ?? "" : cells[1],

@@ -8,7 +8,7 @@ struct DisasterRun: ParsableCommand {
         abstract: "Search all states that promotions, reinstatements and rejoins can reach.",
         discussion: """
             Crashes and cut links between steps are unlimited. The command prints a short trace for each property that is \
-            violated (docs/disaster-search.md).
+            violated (docs/internals/disaster-search.md).
 
             Exit codes: 0 all properties hold, 1 one is violated, 64 invalid command line.
             """

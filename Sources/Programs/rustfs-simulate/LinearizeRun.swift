@@ -8,8 +8,9 @@ struct LinearizeRun: ParsableCommand {
         commandName: "linearize",
         abstract: "Check a recorded history for linearizability.",
         discussion: """
-            Each line of the file is one operation in JSON (docs/chaos.md). The command prints `linearizable`, or the object \
-            that violates linearizability with the longest valid partial order, or the objects for which the search gave up.
+            Each line of the file is one operation in JSON (docs/internals/chaos.md). The command prints `linearizable`, \
+            or the object that violates linearizability with the longest valid partial order, or the objects for which the \
+            search gave up.
 
             Exit codes: 0 linearizable, 1 not linearizable, 2 undecided, 64 invalid file, 66 no such file.
             """

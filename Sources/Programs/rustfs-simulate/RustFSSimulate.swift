@@ -8,7 +8,7 @@ struct RustFSSimulate: ParsableCommand {
         abstract: "Simulate clusters on one thread in virtual time.",
         discussion: """
             A seed determines a run: its faults and their timing, the number of nodes and the load. Every run checks the \
-            invariants (docs/simulation.md), and the command stops at the first seed that violates one.
+            invariants (docs/internals/simulation.md), and the command stops at the first seed that violates one.
 
                 rustfs-simulate --seed 7                     run one seed
                 rustfs-simulate --seeds 1..1000              run many seeds

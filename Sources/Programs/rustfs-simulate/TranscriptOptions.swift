@@ -10,7 +10,7 @@ struct TranscriptOptions: ParsableArguments {
     @Flag(help: "Write the output into the file.")
     var rewrite = false
 
-    @Argument(help: "The input file; docs/transcripts.md describes its format.")
+    @Argument(help: "The input file; docs/internals/transcripts.md describes its format.")
     var file: String
 
     func validate() throws {

@@ -1,1 +1,1 @@
-"""Real servers under faults, and what their clients saw: `script/chaos` (docs/chaos.md)."""
+"""Real servers under faults, and what their clients saw: `script/chaos` (docs/internals/chaos.md)."""

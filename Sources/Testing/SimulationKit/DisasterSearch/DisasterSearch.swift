@@ -1,7 +1,7 @@
 import Raft
 import ReplicaCore
 
-/// Visits every state that promotions, reinstatements and rejoins can reach within a bound (docs/disaster-search.md).
+/// Visits every state that promotions, reinstatements and rejoins can reach within a bound (docs/internals/disaster-search.md).
 /// It goes breadth first, so traces are short, and have as few faults as possible.
 package struct DisasterSearch {
     package struct Bound: Sendable {

@@ -1,7 +1,8 @@
 import Raft
 
-/// Watches a cluster and says what is wrong: the invariants of docs/simulation.md, each checked by code that shares nothing with what it
-/// checks, at the moment when it could first be broken. What a check costs does not grow with the run.
+/// Watches a cluster and says what is wrong: the invariants of docs/internals/simulation.md, each checked by code that
+/// shares nothing with what it checks, at the moment when it could first be broken. What a check costs does
+/// not grow with the run.
 ///
 /// It sees everything that goes in and out of the cores, the logs and the state machines; the driver calls it:
 ///

@@ -1,4 +1,4 @@
-/// One operation of a history that was recorded outside this process, as a line of JSON has it (docs/chaos.md):
+/// One operation of a history that was recorded outside this process, as a line of JSON has it (docs/internals/chaos.md):
 ///
 ///     {"client": 3, "bucket": "b", "key": "k", "call": "put", "value": 7, "invoked": 120, "returned": 340, "reply": "done"}
 ///

@@ -1,4 +1,4 @@
-/// What must always hold. The numbers are those of docs/simulation.md.
+/// What must always hold. The numbers are those of docs/internals/simulation.md.
 package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case oneLeaderPerTerm = 1
     case oneVotePerTerm = 2

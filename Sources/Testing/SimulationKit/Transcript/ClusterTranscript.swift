@@ -1,7 +1,7 @@
 import Raft
 
 /// A scripted cluster of cores with logs in memory. Nothing happens by itself: commands let time pass, deliver messages, and run
-/// the threads of the nodes. docs/transcripts.md has the list.
+/// the threads of the nodes. docs/internals/transcripts.md has the list.
 package struct ClusterTranscript: TranscriptEnvironment {
     /// Node n is at position n - 1.
     var nodes: [TranscriptNode] = []
