@@ -1,8 +1,9 @@
-"""The manifests in ops/kubernetes against a real API server on loopback. There is no kubelet, so no pod runs."""
+"""The manifests in ops/kubernetes and the Helm chart against a real API server on loopback. There is no kubelet, so no pod runs."""
 
 import contextlib
 import http.client
 import json
+import os
 import secrets
 import ssl
 import subprocess
@@ -70,6 +71,14 @@ def api(tmp_path_factory):
         wait_until(is_ready, 180, log_tail)
         namespace = {"metadata": {"name": "rustfs", "labels": {"pod-security.kubernetes.io/warn": "restricted"}}}
         assert request("POST", "/api/v1/namespaces", namespace)[0] == 201
+        kubeconfig = {
+            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{port}", "certificate-authority": "cert"}}],
+            "users": [{"name": "test", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
+            "current-context": "test",
+        }
+        request.kubeconfig = directory / "kubeconfig"
+        request.kubeconfig.write_text(json.dumps(kubeconfig))
         yield request
 
 
@@ -112,3 +121,45 @@ def test_the_server_accepts_the_arguments_of_a_reader(tmp_path):
             (tmp_path / name).write_text(text)
     done = subprocess.run([BINARY, *arguments.split(), "--check-config"], env={}, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+def helm(*arguments, kubeconfig=os.devnull, **values):
+    command = ["helm", *arguments, "rustfs", ROOT / "ops/helm", "--kubeconfig", kubeconfig, "--values", "-"]
+    return subprocess.run(command, input=json.dumps(values), env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("metric", [False, True])
+def test_the_chart_gives_the_objects_of_the_manifests(metric):
+    def by_name(documents):
+        return {
+            (each["kind"], each["metadata"]["name"]): each | {"data": {k: yaml.safe_load(v) for k, v in each.get("data", {}).items()}}
+            for each in documents
+        }
+
+    done = helm("template", image={"tag": "1.0.0"}, backup={"enabled": True}, readers={"enabled": True, "scaleOnGateUtilization": metric})
+    assert by_name(yaml.safe_load_all(done.stdout)) == by_name(manifests(metric)), done.stderr
+
+
+def test_the_chart_rejects_values_that_cannot_work():
+    assert "its own id" in helm("template", nodes=[{"id": 1}, {"id": 1}]).stderr
+    assert "is empty" in helm("template", nodes=[]).stderr
+    assert "not supported" in helm("template", config={"admin": {"tls": {"certificate_file": "a"}}}).stderr
+
+
+def test_an_upgrade_of_the_chart_restarts_pods_for_new_settings_but_not_for_new_members(api, tmp_path):
+    def install(region, **values):
+        done = helm(
+            "upgrade", "--install", "--namespace=chart", "--create-namespace", kubeconfig=api.kubeconfig,
+            config={"s3": {"region": region}}, separateMachines=False, secretMounts=["tls"], storage={"className": "fast"},
+            backup={"enabled": True}, readers={"enabled": True}, **values,
+        )
+        assert done.returncode == 0, done.stderr
+        return json.loads(api("GET", "/apis/apps/v1/namespaces/chart/statefulsets/rustfs")[1])["spec"]["template"]
+
+    replaced = [{"id": 1}, {"id": 2}, {"id": 10_000_000, "join": True}]
+    assert install("eu-west-1") != install("eu-west-2") == install("eu-west-2", nodes=replaced)
+    files = json.loads(api("GET", "/api/v1/namespaces/chart/configmaps/rustfs")[1])["data"]
+    assert [name for name, text in files.items() if "join: true" in text and "eu-west-2" in text] == ["rustfs-2.yaml"]
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+        subprocess.run([BINARY, "--config", tmp_path / name, "--check-config"], env={"RUSTFS_CLUSTER_SECRET": "0123" * 8}, check=True)

@@ -1,0 +1,33 @@
+# See docs/operations/install.md#kubernetes. The objects have fixed names, so give each cluster its own namespace.
+image:
+  repository: localhost/rustfs-metadata
+  # The default is the chart's version.
+  tag: ""
+# One entry for each pod, in order. A pod that is added later, or has lost its volume, needs an unused id and `join: true`.
+nodes: [{id: 1}, {id: 2}, {id: 3}]
+# Set this to false to try the chart on one machine.
+separateMachines: true
+# Each volume holds a full copy of the data. Kubernetes does not let an upgrade change these two.
+storage:
+  size: 20Gi
+  className: ""
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+# Settings for all members and readers (docs/configuration.md). A change restarts the pods one at a time.
+config: {}
+# Secrets to mount at /etc/rustfs-secrets/NAME, for settings that name files, such as tls.certificate_file.
+secretMounts: []
+backup:
+  # Needs the secret rustfs-backup.
+  enabled: false
+  # In UTC.
+  schedule: "0 2 * * *"
+readers:
+  # Needs the secret rustfs-reader-token.
+  enabled: false
+  minReplicas: 2
+  maxReplicas: 8
+  # Enable this only if an adapter serves rustfs_metadata_gate_utilization: the autoscaler does not scale down without it.
+  scaleOnGateUtilization: false
+  resources:
+    requests: {cpu: "1", memory: 1Gi, ephemeral-storage: 5Gi}
