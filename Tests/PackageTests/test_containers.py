@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 import yaml
-from machines import IMAGE, KEYS, PACKAGES, isolated, wait_until
+from machines import IMAGE, KEYS, PACKAGES, ROOT, VERSION, isolated, wait_until
 
 
 @pytest.fixture
@@ -111,3 +111,18 @@ def test_pods_as_the_stateful_set_has_them_move_and_get_over_a_lost_volume(machi
     machine(*admin, "add-node", "--id", "4", "--address", "rustfs-2.rustfs-nodes:7000")
     assert s3(pods[2], "first/hour") == "kept"
     assert [node["id"] for node in json.loads(machine(*admin, "status", "--output", "json"))["nodes"]] == [1, 2, 4]
+
+
+def test_the_last_stage_of_the_dockerfile_gives_the_same_image(machine, tmp_path):
+    """The first stage needs a registry and a full build, so the files of the packaged image stand in for it."""
+    packaged, built = f"localhost/rustfs-metadata:{VERSION}", "localhost/built"
+    last = (ROOT / "Dockerfile").read_text().split("FROM scratch")[1]
+    (tmp_path / "Dockerfile").write_text("FROM scratch" + last.replace("--from=build ", ""))
+    files = machine("podman", "image", "mount", packaged)
+    machine("sh", "-ec", "install -d -m 700 /run/stage/volume/data; cp -a $0 /run/stage/image; rmdir /run/stage/image/data", files)
+    machine("podman", "build", "--layers=false", "--format=docker", "-t", built, "-f", tmp_path / "Dockerfile", "/run/stage")
+    expected, actual = (each["Config"] for each in json.loads(machine("podman", "image", "inspect", packaged, built)))
+    for key in "User", "Entrypoint", "Env", "Volumes", "ExposedPorts":
+        assert actual[key] == expected[key]
+    machine("podman", "run", "-d", "--name=node", "--env-file=.env", "--network=none", "--read-only", built)
+    wait_until(lambda: machine.succeeds("podman", "healthcheck", "run", "node"))

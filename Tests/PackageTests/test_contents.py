@@ -1,4 +1,4 @@
-"""The package and the image, unpacked. Needs no container engine and no systemd."""
+"""The tarball, the package and the image, unpacked. Needs no container engine and no systemd."""
 
 import hashlib
 import json
@@ -8,13 +8,20 @@ import tarfile
 
 import pytest
 import yaml
-from machines import DEB, IMAGE, KEYS, PACKAGES, PATIENCE_SECONDS, PUBLIC_KEYS, VERSION, Machine, host, isolated, wait_until
+from machines import DEB, IMAGE, KEYS, PACKAGES, PATIENCE_SECONDS, PUBLIC_KEYS, ROOT, TARBALL, VERSION, Machine, host, isolated, wait_until
 
 
 @pytest.fixture(scope="module")
 def deb(scratch):
     host("dpkg-deb", "--extract", DEB, scratch / "deb")
     return scratch / "deb"
+
+
+@pytest.fixture(scope="module")
+def tarball(scratch):
+    (scratch / "minimal").mkdir()
+    host("tar", "-xf", TARBALL, "-C", scratch / "minimal")
+    return scratch / "minimal/rustfs-metadata"
 
 
 @pytest.fixture(scope="module")
@@ -48,6 +55,8 @@ def test_all_files_have_the_version_of_the_program(deb):
     assert host("dpkg-deb", "--field", DEB, "Version") == VERSION.replace("-", "~")
     (name,) = json.loads(host("tar", "-xOf", IMAGE, "manifest.json"))[0]["RepoTags"]
     assert name.endswith(":" + VERSION)
+    chart = yaml.safe_load(host("tar", "-xOf", PACKAGES / f"rustfs-metadata-{VERSION}.tgz", "rustfs-metadata/Chart.yaml"))
+    assert chart["version"] == chart["appVersion"] == VERSION
     for file in "compose.yaml", "compose-backup.yaml", "kubernetes.yaml", "kubernetes-backup.yaml":
         assert f"image: {name}\n" in (PACKAGES / file).read_text()
 
@@ -105,3 +114,47 @@ def test_the_image_serves_read_only_and_not_as_root(image):
             server.terminate()
             server.communicate(timeout=PATIENCE_SECONDS)
     assert server.returncode == 0
+
+
+def test_the_tarball_serves_with_only_glibc_and_the_cpp_runtime(tarball):
+    root = tarball.parent
+    for file in re.findall(r"/\S+/(?:ld-linux\S*|libc|libm|libgcc_s|libstdc\+\+)\.so\S*", host("ldd", tarball / "bin/rustfs-metadata")):
+        host("install", "-D", file, f"{root}{file}")
+    with isolated() as machine:
+        machine("sh", "-ec", "cd $0; mkdir dev proc; mount --bind /dev dev; mount --bind /proc proc", root)
+        inside = Machine(*machine.prefix, "env", "-i", "PATH=/rustfs-metadata/bin", *map("=".join, KEYS.items()), "/usr/sbin/chroot", root)
+        with subprocess.Popen([*inside.prefix, "rustfs-metadata"], stdout=subprocess.PIPE, text=True) as server:
+            try:
+                assert "ready\n" in server.stdout
+                assert machine.s3("first", put="") == machine.s3("first/hour", put="kept") == ""
+                assert machine.s3("first/hour") == "kept"
+                inside("rustfs-admin", "metadata", "status", "--endpoint", "http://127.0.0.1:9100")
+            finally:
+                server.terminate()
+                server.communicate(timeout=PATIENCE_SECONDS)
+    assert server.returncode == 0
+
+
+def test_every_dependency_has_its_version_and_licence(deb, tarball, image, scratch):
+    pins = {pin["identity"]: pin["state"]["version"] for pin in json.loads((ROOT / "Package.resolved").read_text())["pins"]}
+    for folder in tarball, deb / "usr/share/doc/rustfs-metadata", scratch / "image/usr/share/doc/rustfs-metadata":
+        versions = dict(line.split("\t")[:2] for line in (folder / "dependencies.tsv").read_text().lower().splitlines())
+        assert pins.items() <= versions.items() and {"swift", "librocksdb-dev", "libjemalloc2"} <= versions.keys()
+        licences = (folder / "copyright").read_text().lower()
+        for name, version in versions.items():
+            assert version and "copyright" in licences.split(f"==== {name} {version} ====")[1].split("\n==== ")[0]
+
+
+def test_configure_cluster_rejects_bad_hosts_and_never_replaces_secrets(tarball, tmp_path):
+    configure = Machine(tarball / "configure-cluster", tmp_path / "cluster", "a.test", "b.test")
+    for hosts, cause in ([], "Usage"), (["A.test"], "twice"), (["c.test:7000"], "not a host name"), (["1.2.3.999"], "1.2.3.999"):
+        result = configure.attempt(*hosts)
+        assert result.returncode and cause in result.stderr and not list(tmp_path.iterdir())
+    configure("c.test")
+    node = tmp_path / "cluster/c.test"
+    secret = (node / "cluster-secret").read_text()
+    assert "exists" in configure.attempt("c.test").stderr and (node / "cluster-secret").read_text() == secret
+    assert not any(path.stat().st_mode & 0o077 for path in tmp_path.rglob("*"))
+    host("openssl", "verify", "-x509_strict", "-verify_hostname", "c.test", "-CAfile", node / "ca.crt", node / "server.crt")
+    host("sed", "-i", f"s|/etc/rustfs-metadata|{node}|", node / "server.yaml")
+    host("env", "-i", tarball / "bin/rustfs-metadata", "--config", node / "server.yaml", "--check-config")

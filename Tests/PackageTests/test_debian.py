@@ -1,12 +1,13 @@
-"""The life of the package in a fresh Debian 12, booted with systemd."""
+"""The life of the package and the tarball in a fresh Debian 12, booted with systemd."""
 
+import json
 import os
 import shutil
 import subprocess
 import time
 
 import pytest
-from machines import DEB, PUBLIC_KEYS, Machine, host, wait_until
+from machines import DEB, PUBLIC_KEYS, TARBALL, Machine, host, wait_until
 
 NAME = "rustfs-metadata"
 ETC = "/etc/rustfs-metadata"
@@ -16,16 +17,25 @@ TIMER = "rustfs-backup.timer"
 READY = "http://127.0.0.1:9100/health/ready"
 
 
-@pytest.fixture
-def debian(scratch):
-    root = scratch / "debian"
-    host("debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,curl", "bookworm", root)
+@pytest.fixture(scope="module")
+def pristine(scratch):
+    root = scratch / "pristine"
+    host("debootstrap", "--variant=minbase", "--include=systemd-sysv,dbus,curl,openssl", "bookworm", root)
     shutil.copy(DEB, root / "first.deb")
+    shutil.copy(TARBALL, root)
     # The booted system has no network. It installs only what the package asks for.
     host("chroot", root, "sh", "-ec", "apt-get update; apt-get install -y --download-only --no-install-recommends /first.deb")
     host("dpkg-deb", "--raw-extract", DEB, scratch / "next")
     host("sed", "-i", "s/^Version: .*/&+next/", scratch / "next/DEBIAN/control")
     host("dpkg-deb", "-Znone", "--build", scratch / "next", root / "next.deb")
+    return root
+
+
+@pytest.fixture
+def debian(pristine, scratch):
+    root = scratch / "debian"
+    shutil.rmtree(root, ignore_errors=True)
+    host("cp", "-a", pristine, root)
     # Without systemd on this machine, nobody makes a unit for the container.
     unit = [] if os.path.isdir("/run/systemd/system") else ["--keep-unit"]
     with subprocess.Popen(["systemd-nspawn", "--boot", "--private-network", "--register=no", "--link-journal=no", *unit,
@@ -114,3 +124,32 @@ def test_install_upgrade_remove_and_purge(debian):
     apt("install", "/first.deb")
     new_keys = keys_when_ready()
     assert new_keys != keys and debian.s3("first/hour", keys=new_keys) == "kept"
+
+
+def test_the_tarball_leads_to_a_cluster_in_which_the_doctor_finds_nothing(debian):
+    """The steps of docs/operations/install.md. The second and third nodes share the machine, so they get transient units."""
+    debian("sh", "-ec", f"""cd /root; tar -xf /{TARBALL.name}
+        rustfs-metadata/configure-cluster cluster 127.0.0.1 127.0.0.2 127.0.0.3
+        echo RUSTFS_BACKUP_TO={BACKUPS}/ >cluster/127.0.0.1/backup.env
+        rustfs-metadata/install-node cluster/127.0.0.1""")
+    for node in "127.0.0.2", "127.0.0.3":
+        assert "already has a node" in debian.attempt("/root/rustfs-metadata/install-node", f"/root/cluster/{node}").stderr
+        debian("systemd-run", "-p", f"BindPaths=/root/cluster/{node}:{ETC}", "-p", f"EnvironmentFile=/root/cluster/{node}/credentials",
+               "/usr/local/bin/rustfs-metadata", "--config", f"{ETC}/server.yaml", "--data", f"/srv/{node}")
+    admin = Machine(*debian.prefix, "bash", "-ec", '. /root/cluster/admin.sh; /usr/local/bin/rustfs-admin "$@"', "bash")
+
+    def findings():
+        report = admin.attempt("doctor", "--output", "json")
+        print(report.stdout)
+        return report.returncode == 0 and [each["check"] for each in json.loads(report.stdout)["findings"]]
+
+    wait_until(lambda: findings() == ["backup"])
+    debian("systemctl", "is-active", TIMER)
+    debian("systemctl", "start", "rustfs-backup")
+    assert debian("ls", BACKUPS).endswith(".snap")
+    wait_until(lambda: findings() == [])
+    assert debian("stat", "-c", "%U %a", f"{ETC}/backup.env") == "root 600"
+
+    debian("tar", "-xf", f"/{TARBALL.name}", "-C", "/opt")
+    debian("systemctl", "restart", NAME)
+    wait_until(lambda: debian.succeeds("curl", "-sf", "--cacert", f"{ETC}/ca.crt", READY.replace("http:", "https:")))
