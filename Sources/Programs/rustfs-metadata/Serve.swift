@@ -66,6 +66,11 @@ struct Serve: AsyncParsableCommand {
     var checkConfig = false
 
     mutating func run() async throws {
+        // Swift reads the arguments from /proc. Without it, any command would start a node with the default keys and directory.
+        guard FileManager.default.fileExists(atPath: "/proc/self/cmdline") else {
+            LineWriter.standardError.write("The server cannot read its arguments, because /proc is not mounted.")
+            throw ExitCode.cannotRun
+        }
         let loaded = try load()
         guard !checkConfig else {
             for remark in loaded.remarks { print("\(remark)") }
