@@ -7,6 +7,7 @@ import os
 import secrets
 import ssl
 import subprocess
+import tempfile
 
 import pytest
 import yaml
@@ -125,7 +126,9 @@ def test_the_server_accepts_the_arguments_of_a_reader(tmp_path):
 
 def helm(*arguments, kubeconfig=os.devnull, **values):
     command = ["helm", *arguments, "rustfs", ROOT / "ops/helm", "--kubeconfig", kubeconfig, "--values", "-"]
-    return subprocess.run(command, input=json.dumps(values), env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, check=False)
+    with tempfile.TemporaryDirectory() as home:
+        environment = {"PATH": os.environ["PATH"], "HOME": home}
+        return subprocess.run(command, input=json.dumps(values), env=environment, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize("metric", [False, True])
