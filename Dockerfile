@@ -1,5 +1,5 @@
 # Builds the image of script/package from source: docs/operations/install.md#container.
-FROM docker.io/library/swift:6.3-bookworm AS build
+FROM swift:6.3-bookworm AS build
 WORKDIR /source
 COPY . .
 RUN RUSTFS_DEBUG_INFO=none script/package --image-root /image && install -d -m 700 /volume/data
