@@ -199,6 +199,7 @@ let package = Package(
                 "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
             ]),
 
+        module("Sources/Programs/CDispatchGuard"),
         .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
         module(
             "Sources/Programs/SnapshotLocations",
@@ -420,6 +421,7 @@ func tests(_ path: String, _ imports: [String] = []) -> Target {
 
 for target in package.targets {
     if target.name == "CConsolePages" { target.exclude = ["pages"] }
+    if target.name == "CDispatchGuard" { target.linkerSettings = [.unsafeFlags(["-Xlinker", "--wrap=open"])] }
     if target.name == "CInflate" { target.linkerSettings = [.linkedLibrary("z")] }
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
@@ -427,6 +429,7 @@ for target in package.targets {
 // Both programs know their commit, and have the standard library inside: calls into it cost less, and they run where no toolchain is.
 for target in package.targets where ["rustfs-metadata", "rustfs-admin"].contains(target.name) {
     target.plugins = ["CommitStamp"]
+    target.dependencies.append("CDispatchGuard")
     target.linkerSettings = [
         .unsafeFlags([
             "-static-stdlib", "-lCoreFoundation", "-l_FoundationCShims", "-l_FoundationCollections", "-l_FoundationICU",
@@ -444,7 +447,7 @@ for target in package.targets where target.name == "rustfs-metadata" {
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
 where ![.system, .plugin].contains(target.type)
-    && !["CChecksum", "CConsolePages", "CInflate", "CRocksDBLogger"].contains(target.name)
+    && !["CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CRocksDBLogger"].contains(target.name)
 {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [

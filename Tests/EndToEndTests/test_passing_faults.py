@@ -7,8 +7,10 @@ import os
 import pathlib
 import re
 import resource
+import signal
 import socket
 import subprocess
+import time
 
 import grpc
 import pytest
@@ -169,6 +171,22 @@ def test_the_soft_limit_of_descriptors_is_raised(single):
     single.command_prefix = ["prlimit", "--nofile=512:1000"]
     start(single)
     assert resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
+
+
+def test_a_busy_node_without_descriptors_survives(single):
+    single.command_prefix = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
+    start(single)
+    limits = resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+    # After a pause all timers fire at once, so libdispatch's monitor finds waiting tasks and opens files in /proc.
+    for _ in range(4):
+        single.process.send_signal(signal.SIGSTOP)
+        time.sleep(1.1)
+        single.process.send_signal(signal.SIGCONT)
+        time.sleep(0.2)
+        assert single.ended() is None
+    resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE, limits)
+    serves_again(single)
 
 
 def test_clients_leave_descriptors_for_storage_with_a_hard_limit_of_1024(single):

@@ -392,6 +392,5 @@ def test_a_disk_without_room_lets_the_server_start_or_say_why_not(small_disk):
 def test_without_proc_the_server_does_not_start_with_the_defaults(tmp_path):
     script = 'mount -t tmpfs none /proc && exec "$0" --data elsewhere'
     result = subprocess.run(["unshare", "--mount", "--net", "sh", "-c", script, BINARY], cwd=tmp_path, capture_output=True, timeout=20)
-    # libdispatch's pool monitor also needs /proc, and now and then traps before the server gets to say so.
-    assert result.returncode == -signal.SIGILL or (result.returncode == 1 and b"/proc is not mounted" in result.stderr), result
+    assert result.returncode == 1 and b"/proc is not mounted" in result.stderr, result
     assert not list(tmp_path.iterdir())
