@@ -1,7 +1,7 @@
 openapi: 3.0.3
 info:
   title: rustfs-metadata, administration
-  version: 0.1.0
+  version: 1.0.0
   license:
     name: Apache 2.0
   description: |
