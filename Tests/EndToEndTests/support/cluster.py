@@ -104,6 +104,7 @@ class Node:
         self.process = None
         self.environment = {}
         self.command_prefix = []
+        self.binary = BINARY
         self.starts = 0
 
     @property
@@ -115,7 +116,7 @@ class Node:
         self.starts += 1
         with open(self.log_path, "ab") as log, open(self.output_path, "wb") as output:
             self.process = subprocess.Popen(
-                [*self.command_prefix, str(BINARY), "--config", str(self.configuration_path)], stdin=subprocess.DEVNULL,
+                [*self.command_prefix, str(self.binary), "--config", str(self.configuration_path)], stdin=subprocess.DEVNULL,
                 stdout=output, stderr=log, env={**ENVIRONMENT, "RUSTFS_GRPC_ADDRESS": self.grpc_address, **self.environment}, start_new_session=True,
             )
         return self

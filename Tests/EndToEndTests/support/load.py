@@ -13,11 +13,11 @@ class Load:
 
     `moves`: as every S3 client does, they go to another node where a connection is refused or breaks off before an answer."""
 
-    def __init__(self, nodes, bucket, clients=4, large_every=40, moves=False):
+    def __init__(self, nodes, bucket, clients=4, large_every=40, moves=False, keys=50):
         self.failures, self.count = [], 0
         # By path, what was acknowledged last.
         self.written = {}
-        self._nodes, self._moves = nodes, moves
+        self._nodes, self._moves, self._keys = nodes, moves, keys
         self.slowest_seconds = 0.0
         self._stop, self._lock = threading.Event(), threading.Lock()
         self._bucket, self._large_every = bucket, large_every
@@ -47,7 +47,7 @@ class Load:
         client = self._nodes[place].client(timeout=30)
         while not self._stop.is_set():
             turn += 1
-            path = f"/{self._bucket}/load/{number}/{turn % 50}"
+            path = f"/{self._bucket}/load/{number}/{turn % self._keys}"
             body = self._large if turn % self._large_every == 0 else f"{number}-{turn}".encode()
             for method, sent in (("PUT", body), ("GET", b"")):
                 began, left = time.monotonic(), 2 * len(self._nodes) if self._moves else 0
