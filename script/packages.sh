@@ -81,31 +81,17 @@ require_swift() {
     return 1
 }
 
-# The compilers allocate heavily, and run faster with jemalloc on huge pages.
-swift_build() { LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always swift build "$@"; }
+# shellcheck source=script/progress.sh
+source script/progress.sh
 
-# build_quietly ARGUMENT...: `swift build` with the arguments, showing how far it is; its output only when it fails.
-build_quietly() {
-    local log status=0
-    log=$(mktemp)
-    if [[ -t 2 ]]; then
-        swift_build "$@" 2>&1 | tee "$log" | while IFS= read -r line; do
-            printf '\r\033[K%.100s' "$line" >&2
-        done || status=$?
-        printf '\r\033[K' >&2
-    else
-        swift_build "$@" >"$log" 2>&1 || status=$?
-    fi
-    if ((status)); then cat "$log" >&2; fi
-    rm -f "$log"
-    return "$status"
-}
-
-# build_release ARGUMENT...: builds in .build/release. It passes no compiler flags, so that a plain `swift build -c release` can share
-# that folder without recompiling everything. The exception is RUSTFS_DEBUG_INFO=none, which saves time but leaves backtraces without line
-# numbers. RUSTFS_BUILT=1 says that the caller has built all that is needed.
+# build_release ARGUMENT...: builds in .build/release. Debug information slows a build down, so a first one omits it. Later ones follow
+# the previous one, because a change recompiles everything. RUSTFS_DEBUG_INFO (dwarf or none) overrides both.
+# RUSTFS_BUILT=1 says that the caller has built all that is needed.
 build_release() {
-    [[ ${RUSTFS_BUILT-} == 1 ]] || build_quietly -c release ${RUSTFS_DEBUG_INFO:+-debug-info-format "$RUSTFS_DEBUG_INFO"} "$@"
+    [[ ${RUSTFS_BUILT-} != 1 ]] || return 0
+    local format=none
+    if grep -qsF '"-g",' .build/release.yaml; then format=dwarf; fi
+    build_quietly -c release -debug-info-format "${RUSTFS_DEBUG_INFO:-$format}" "$@"
 }
 
 # Builds name their products. Without one, and with --build-tests, SwiftPM also compiles the tools of our dependencies' plugins, which
@@ -123,6 +109,12 @@ build_programs() {
 # packages ship (script/bolt).
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
 build_server() {
+    if [[ -e .build/release/rustfs-metadata ]]; then
+        [[ ${RUSTFS_BUILT-} == 1 ]] || echo 'Building what has changed in the server ...' >&2
+    else
+        echo "Building the server. The first build takes 15 to 25 minutes on two cores, and this machine has $(nproc)." >&2
+        echo 'If you interrupt it, the next run continues where it stopped.' >&2
+    fi
     if [[ ${RUSTFS_BOLT-} == 1 ]]; then
         script/bolt
         programs=$PWD/.build/bolt
