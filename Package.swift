@@ -1,4 +1,5 @@
 // swift-tools-version: 6.2
+import Foundation
 import PackageDescription
 
 let package = Package(
@@ -379,7 +380,7 @@ let package = Package(
             ["Addresses", "ConnectionFailures", "NameLookup", "WebRequests", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     ],
     swiftLanguageModes: [.v6],
-    cxxLanguageStandard: .cxx17
+    cxxLanguageStandard: .cxx20
 )
 
 /// The modules that we use of each package.
@@ -424,6 +425,27 @@ for target in package.targets {
     if target.name == "CDispatchGuard" { target.linkerSettings = [.unsafeFlags(["-Xlinker", "--wrap=open"])] }
     if target.name == "CInflate" { target.linkerSettings = [.linkedLibrary("z")] }
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
+}
+
+// Only CRocksDBLogger reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
+for target in package.targets where target.name == "CRocksDBLogger" {
+    let prefix = Context.environment["RUSTFS_ROCKSDB_PREFIX"] ?? ""
+    let root = prefix.isEmpty ? "/usr" : prefix
+    let folders = ["lib", "lib64", "lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu"].map { "\(root)/\($0)" }
+    let folder = folders.first { FileManager.default.fileExists(atPath: "\($0)/librocksdb.a") }
+    // A static library does not list what it needs, and RocksDB's build uses liburing wherever it finds it.
+    let archive =
+        folder.flatMap { try? Data(contentsOf: URL(filePath: "\($0)/librocksdb.a"), options: .alwaysMapped) } ?? Data()
+    let usesURing = archive.range(of: Data("io_uring_queue_init".utf8)) != nil
+    target.linkerSettings = usesURing ? [.linkedLibrary("uring")] : []
+    if root == "/usr" { continue }
+    // Otherwise the system's headers or library would silently take the place of what is missing.
+    guard prefix.hasPrefix("/"), let folder, FileManager.default.fileExists(atPath: "\(prefix)/include/rocksdb/c.h") else {
+        print("error: RUSTFS_ROCKSDB_PREFIX must be an absolute path with include/rocksdb and lib/librocksdb.a: \(prefix)")
+        exit(1)
+    }
+    target.cxxSettings = [.unsafeFlags(["-I", "\(prefix)/include"])]
+    target.linkerSettings?.append(.unsafeFlags(["-L", folder, "-Xlinker", "-rpath=\(folder)"]))
 }
 
 // Both programs know their commit, and have the standard library inside: calls into it cost less, and they run where no toolchain is.

@@ -1,4 +1,5 @@
 #include "CRocksDBControl.h"
+#include "version.h"
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
@@ -6,6 +7,7 @@
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
@@ -18,7 +20,7 @@
 #include <string>
 #include <vector>
 
-// What the handles of the C interface point to (db/c.cc, the same in 7.8 and 9.11).
+// What the handles of the C interface point to (db/c.cc). From 7.8 to 10, each begins with this member.
 struct rocksdb_t {
     rocksdb::DB *rep;
 };
@@ -44,6 +46,15 @@ void report(const Status &status, char **error) {
     if (!status.ok()) *error = strdup(status.ToString().c_str());
 }
 
+// Undoes one call of `DisableFileDeletions`, and not those of other threads.
+Status enableFileDeletions(rocksdb::DB &database) {
+#if ROCKSDB_IS_BEFORE(9, 0)
+    return database.EnableFileDeletions(/* force */ false);
+#else
+    return database.EnableFileDeletions();
+#endif
+}
+
 // Whether space or descriptors were lacking for a table or a blob file. Such a file is not part of the store until the manifest names it.
 bool isShortage(const Status &error) {
     if (!error.IsIOError()) return false;
@@ -54,7 +65,7 @@ bool isShortage(const Status &error) {
     return error.IsNoSpace() || says(std::strerror(EDQUOT)) || says(std::strerror(EMFILE)) || says(std::strerror(ENFILE));
 }
 
-// Left alone, RocksDB resumes by itself once a full disk has room again. In 7.8 that is not safe: docs/decisions/0001 lists why.
+// Left alone, RocksDB resumes by itself once a full disk has room again. That is not safe in any version: docs/decisions/0001 lists why.
 class FinalWriteErrors final : public rocksdb::EventListener {
   public:
     void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
@@ -68,12 +79,15 @@ class FinalWriteErrors final : public rocksdb::EventListener {
     void OnErrorRecoveryBegin(BackgroundErrorReason, Status, bool *resumes) override { *resumes = false; }
 };
 
-// RocksDB 7.8 cannot change the layout of new tables while a database is open, so this chooses between two factories.
+// Changes the layout of new tables while a database is open, by choosing between two factories. `SetOptions` can do that since 9.8,
+// but it holds up writes, and before 9.11 its changes can be reverted.
 class SwitchingTables final : public rocksdb::TableFactory {
   public:
-    std::atomic<bool> partitions{false};
+    // Shared with clones.
+    const std::shared_ptr<std::atomic<bool>> partitions;
 
-    explicit SwitchingTables(std::shared_ptr<rocksdb::TableFactory> factory) : whole(std::move(factory)) {
+    SwitchingTables(std::shared_ptr<rocksdb::TableFactory> factory, std::shared_ptr<std::atomic<bool>> partitions)
+        : partitions(std::move(partitions)), whole(std::move(factory)) {
         auto options = *whole->GetOptions<rocksdb::BlockBasedTableOptions>();
         options.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
         options.partition_filters = true;
@@ -85,6 +99,10 @@ class SwitchingTables final : public rocksdb::TableFactory {
     const rocksdb::Customizable *Inner() const override { return whole.get(); }
     bool IsDeleteRangeSupported() const override { return true; }
 
+#if !ROCKSDB_IS_BEFORE(9, 8)
+    std::unique_ptr<rocksdb::TableFactory> Clone() const override { return std::make_unique<SwitchingTables>(whole->Clone(), partitions); }
+#endif
+
     Status NewTableReader(
         const rocksdb::ReadOptions &reading, const rocksdb::TableReaderOptions &options,
         std::unique_ptr<rocksdb::RandomAccessFileReader> &&file, uint64_t size, std::unique_ptr<rocksdb::TableReader> *reader,
@@ -93,7 +111,7 @@ class SwitchingTables final : public rocksdb::TableFactory {
     }
 
     rocksdb::TableBuilder *NewTableBuilder(const rocksdb::TableBuilderOptions &options, rocksdb::WritableFileWriter *file) const override {
-        return (partitions ? partitioned : whole)->NewTableBuilder(options, file);
+        return (*partitions ? partitioned : whole)->NewTableBuilder(options, file);
     }
 
   private:
@@ -117,6 +135,44 @@ class HintPrefix final : public rocksdb::SliceTransform {
     size_t from, to;
 };
 
+// After 7.8, a compaction can begin a table at the remainder of a deleted range. The manifest then records a first key whose type
+// differs between versions, and an older RocksDB rejects the whole store as corrupt. This begins tables only at other keys.
+class PortableCuts final : public rocksdb::SstPartitionerFactory {
+  public:
+    // A size limit at which RocksDB never ends a table by itself.
+    static constexpr uint64_t unlimited = uint64_t(1) << 50;
+
+    explicit PortableCuts(uint64_t tableByteCount) : tableByteCount(tableByteCount) {}
+
+    const char *Name() const override { return "PortableCuts"; }
+
+    std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(const rocksdb::SstPartitioner::Context &) const override {
+        return std::make_unique<Cutter>(tableByteCount);
+    }
+
+  private:
+    struct Cutter final : rocksdb::SstPartitioner {
+        const uint64_t tableByteCount;
+
+        explicit Cutter(uint64_t tableByteCount) : tableByteCount(tableByteCount) {}
+
+        const char *Name() const override { return "PortableCuts"; }
+        bool CanDoTrivialMove(const rocksdb::Slice &, const rocksdb::Slice &) override { return true; }
+
+        rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest &request) override {
+            if (request.current_output_file_size < tableByteCount) return rocksdb::kNotRequired;
+            // The slice points into an internal key, in which the type follows the user's key.
+            const rocksdb::Slice &key = *request.current_user_key;
+            const uint8_t type = key.data()[key.size()];
+            constexpr uint8_t deletion = 0, value = 1, blob = 0x11;
+            const bool isRecord = type == deletion || type == value || type == blob;
+            return isRecord && key != *request.prev_user_key ? rocksdb::kRequired : rocksdb::kNotRequired;
+        }
+    };
+
+    const uint64_t tableByteCount;
+};
+
 // Copies the key at which an iterator found a record or gave up. Copies nothing at either end of the family.
 Status copyPosition(rocksdb::Iterator &iterator, const char **key, size_t *count) {
     if (!iterator.Valid() && !iterator.status().IsIncomplete()) return iterator.status();
@@ -134,18 +190,28 @@ rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count) { return new
 void crocksdb_make_write_errors_final(rocksdb_options_t *options) {
     options->rep.listeners.push_back(std::make_shared<FinalWriteErrors>());
     options->rep.max_bgerror_resume_count = 0;
+    // With `PortableCuts`, each new table would reserve the size of the compaction's whole input, and could make a flush fail.
+    options->rep.allow_fallocate = ROCKSDB_IS_BEFORE(7, 9);
 }
 
 void crocksdb_use_insert_hints(rocksdb_options_t *options, size_t prefix_length, size_t except_from, size_t except_to) {
     options->rep.memtable_insert_with_hint_prefix_extractor = std::make_shared<HintPrefix>(prefix_length, except_from, except_to);
 }
 
+void crocksdb_allow_range_deletions(rocksdb_options_t *options) {
+    if (ROCKSDB_IS_BEFORE(7, 9)) return;
+    options->rep.sst_partitioner_factory = std::make_shared<PortableCuts>(options->rep.target_file_size_base);
+    // RocksDB's own reasons to end a table are its size, its overlap with the next level, and the age of the input.
+    options->rep.target_file_size_base = options->rep.max_compaction_bytes = PortableCuts::unlimited;
+    options->rep.ttl = 0;
+}
+
 void crocksdb_allow_partitions(rocksdb_options_t *options) {
-    options->rep.table_factory = std::make_shared<SwitchingTables>(options->rep.table_factory);
+    options->rep.table_factory = std::make_shared<SwitchingTables>(options->rep.table_factory, std::make_shared<std::atomic<bool>>(false));
 }
 
 void crocksdb_partition_new_tables(rocksdb_options_t *options, bool is_on) {
-    static_cast<SwitchingTables &>(*options->rep.table_factory).partitions = is_on;
+    *static_cast<SwitchingTables &>(*options->rep.table_factory).partitions = is_on;
 }
 
 void crocksdb_flush(
@@ -168,7 +234,10 @@ void crocksdb_limit_compactions(rocksdb_t *database, uint64_t byte_count) {
 }
 
 void crocksdb_set_blob_age_cutoff(rocksdb_t *database, rocksdb_column_family_handle_t *family, double share, char **error) {
-    report(database->rep->SetOptions(family->rep, {{"blob_garbage_collection_age_cutoff", std::to_string(share)}}), error);
+    const Status status = database->rep->SetOptions(family->rep, {{"blob_garbage_collection_age_cutoff", std::to_string(share)}});
+    // Since 8.8 it is an error if the options file cannot be written, as on a full disk. The change is in effect, and we never read
+    // that file.
+    if (status.ToString().find("Unable to persist options") == std::string::npos) report(status, error);
 }
 
 bool crocksdb_compact_tables(
@@ -179,13 +248,14 @@ bool crocksdb_compact_tables(
     rocksdb::CompactionOptions options;
     // This value stands for the family's own compression.
     options.compression = rocksdb::kDisableCompressionOption;
-    options.output_file_size_limit = table_byte_count;
+    const bool hasOwnCuts = database->rep->GetOptions(family->rep).sst_partitioner_factory != nullptr;
+    options.output_file_size_limit = hasOwnCuts ? PortableCuts::unlimited : table_byte_count;
     // After a failed write of the manifest nobody knows whether it names the old tables or the new ones. RocksDB's own compactions keep
     // both then, but `CompactFiles` would remove the new ones.
     Status status = database->rep->DisableFileDeletions();
     if (status.ok()) {
         status = database->rep->CompactFiles(options, family->rep, names, level);
-        if (!status.IsIOError() || isShortage(status)) database->rep->EnableFileDeletions(false).PermitUncheckedError();
+        if (!status.IsIOError() || isShortage(status)) enableFileDeletions(*database->rep).PermitUncheckedError();
     }
     if (!status.IsAborted() && !status.IsInvalidArgument()) report(status, error);
     return status.ok();
@@ -219,7 +289,7 @@ size_t crocksdb_measure_gap(
     crocksdb_gap *gap, char **error) {
     rocksdb::ReadOptions options;
     options.fill_cache = false;
-    options.ignore_range_deletions = true;
+    options.ignore_range_deletions = ROCKSDB_IS_BEFORE(8, 7);
     options.max_skippable_internal_keys = count_max;
     const std::unique_ptr<rocksdb::Iterator> iterator(database->rep->NewIterator(options, family->rep));
     const rocksdb::Slice start(key, key_count);

@@ -42,9 +42,9 @@ class Lines final : public rocksdb::Logger {
     const crocksdblogger_release release;
 };
 
-static_assert(CROCKSDBLOGGER_WARNING == rocksdb::InfoLogLevel::WARN_LEVEL, "RocksDB's numbers");
-static_assert(CROCKSDBLOGGER_ERROR == rocksdb::InfoLogLevel::ERROR_LEVEL, "RocksDB's numbers");
-static_assert(CROCKSDBLOGGER_FATAL == rocksdb::InfoLogLevel::FATAL_LEVEL, "RocksDB's numbers");
+static_assert(CROCKSDBLOGGER_WARNING == int(rocksdb::InfoLogLevel::WARN_LEVEL), "RocksDB's numbers");
+static_assert(CROCKSDBLOGGER_ERROR == int(rocksdb::InfoLogLevel::ERROR_LEVEL), "RocksDB's numbers");
+static_assert(CROCKSDBLOGGER_FATAL == int(rocksdb::InfoLogLevel::FATAL_LEVEL), "RocksDB's numbers");
 
 }  // namespace
 

@@ -35,6 +35,7 @@ import Glibc
                 // and after a downgrade their reclaimer would keep trying.
                 unsafe rocksdb_options_set_blob_file_size(copy, 1)
             }
+            if family.deletesRanges { unsafe crocksdb_allow_range_deletions(copy) }
             if family.hintPrefixByteCount > 0 {
                 let scattered = family.scatteredKeyByteCounts
                 unsafe crocksdb_use_insert_hints(copy, family.hintPrefixByteCount, scattered.lowerBound, scattered.upperBound)
@@ -114,7 +115,7 @@ import Glibc
         unsafe rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(tables, 1)
         unsafe rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(tables, 1)
         unsafe rocksdb_block_based_options_set_pin_top_level_index_and_filter(tables, 1)
-        // Fixed, because the check of table files before opening knows the footer of this version.
+        // Fixed, because RocksDB 7.8 reads no later format, and the check of table files before opening knows this footer.
         unsafe rocksdb_block_based_options_set_format_version(tables, 5)
         unsafe rocksdb_block_based_options_set_data_block_index_type(
             tables, CInt(rocksdb_block_based_table_data_block_index_type_binary_search_and_hash))

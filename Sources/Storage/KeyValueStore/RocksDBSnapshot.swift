@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBLogger
 
 /// A consistent view of a `RocksDBStore`.
 ///
@@ -53,7 +54,7 @@ import CRocksDB
         let start = unsafe rocksdb_pinnableslice_value(pinned, &count)
         // RocksDB before 9.1 answers a read from memory with success and no bytes when the table file that may hold the key
         // is not open (its pull request 12443): an empty value may be none.
-        if count == 0, tier == .memory {
+        if count == 0, tier == .memory, crocksdb_is_before(9, 1) {
             throw KeyValueStoreError(.incomplete, "a table file of the store at \(database.path) is not open")
         }
         unsafe body(UnsafeRawBufferPointer(start: start, count: count).bytes)
@@ -68,7 +69,8 @@ import CRocksDB
         RocksDBDatabase.disablePerformanceCounters()
         // An iterator of RocksDB before 8.7 that heeds deleted ranges drops the error when it cannot read the next table of a level,
         // and goes on without the rest of that level (facebook/rocksdb#11782). From memory, a block that is not cached is such an error.
-        if family.deletesRanges, tier == .memory {
+        let dropsErrors = crocksdb_is_before(8, 7)
+        if dropsErrors, family.deletesRanges, tier == .memory {
             throw KeyValueStoreError(.incomplete, "the family \(family.name) is not scanned from memory")
         }
         let jumps = unsafe snapshot == nil && tier == .all && !family.deletesRanges
@@ -84,7 +86,7 @@ import CRocksDB
             }
         }
         let options = unsafe Self.makeReadOptions(tier, snapshot: snapshot)
-        unsafe rocksdb_readoptions_set_ignore_range_deletions(options, family.deletesRanges ? 0 : 1)
+        if dropsErrors, !family.deletesRanges { unsafe rocksdb_readoptions_set_ignore_range_deletions(options, 1) }
         let cursor = unsafe RocksDBCursor(
             database, family: familyHandle, readOptions: options, from: lowerBound, to: upperBound,
             hints: database.runHints[family.index], jumping: jumping)
@@ -93,13 +95,13 @@ import CRocksDB
     }
 
     private static func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer?) -> OpaquePointer {
-        let options = unsafe rocksdb_readoptions_create().unsafelyUnwrapped
+        let options = unsafe crocksdb_readoptions_create().unsafelyUnwrapped
         if let snapshot = unsafe snapshot { unsafe rocksdb_readoptions_set_snapshot(options, snapshot) }
         let blockCacheTier: CInt = 1
         if tier == .memory {
             unsafe rocksdb_readoptions_set_read_tier(options, blockCacheTier)
-            // RocksDB 7.8 reads a partition of an index from the file whatever the tier is, but not after the deadline has passed.
-            unsafe rocksdb_readoptions_set_deadline(options, 1)
+            // Older versions read a partition of an index from the file whatever the tier is, but not after the deadline has passed.
+            if crocksdb_is_before(9, 7) { unsafe rocksdb_readoptions_set_deadline(options, 1) }
             // An event loop spends about a millisecond on this many deleted entries.
             unsafe rocksdb_readoptions_set_max_skippable_internal_keys(options, 10_000)
         }

@@ -16,6 +16,13 @@ typedef struct rocksdb_iterator_t rocksdb_iterator_t;
 typedef struct rocksdb_options_t rocksdb_options_t;
 typedef struct rocksdb_column_family_handle_t rocksdb_column_family_handle_t;
 typedef struct rocksdb_writebatch_t rocksdb_writebatch_t;
+typedef struct rocksdb_readoptions_t rocksdb_readoptions_t;
+
+// Whether the linked RocksDB is older than this version.
+bool crocksdb_is_before(int major, int minor);
+
+// Read options with the defaults of RocksDB 7.8.
+rocksdb_readoptions_t *crocksdb_readoptions_create(void);
 
 // An empty batch that holds this many bytes without growing.
 rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count);
@@ -29,6 +36,9 @@ void crocksdb_use_bytewise_memtables(rocksdb_options_t *options);
 
 // Makes memtables keep an insert hint for each key prefix, except for keys whose length is in `except_from ..< except_to`.
 void crocksdb_use_insert_hints(rocksdb_options_t *options, size_t prefix_length, size_t except_from, size_t except_to);
+
+// Keeps a family that deletes ranges readable by RocksDB 7.8. The options must already have their size for tables.
+void crocksdb_allow_range_deletions(rocksdb_options_t *options);
 
 // Lets `crocksdb_partition_new_tables` control a database that is opened with these options, or with copies of them for its families.
 // The options must already have their block-based table factory.
