@@ -1,10 +1,22 @@
 # shellcheck shell=bash
 # Functions that install Debian packages and build this package. The other scripts source this file.
 
-# install_packages NAME...: installs those of the packages that are missing.
+# shellcheck source=script/requirements.sh
+source script/requirements.sh
+
+# install_packages NAME...: installs those of the packages that are missing, or names them if there is no apt. librocksdb-dev stands for
+# any supported RocksDB.
 install_packages() {
+    local status=0
+    if command -v apt-get >/dev/null; then install_with_apt "$@" || return; else require_without_apt "$@" || status=1; fi
+    if [[ " $* " == *" librocksdb-dev "* ]]; then require_rocksdb || status=1; fi
+    return "$status"
+}
+
+install_with_apt() {
     local missing=() package
     for package in "$@"; do
+        [[ $package == librocksdb-dev && ${RUSTFS_ROCKSDB_PREFIX-} ]] && continue
         dpkg-query --show --showformat '${db:Status-Status}' "$package" 2>/dev/null | grep -qx installed || missing+=("$package")
     done
     ((${#missing[@]})) || return 0
@@ -29,9 +41,11 @@ install_packages() {
     rm -f "$log"
 }
 
-# What the Swift toolchain needs from Debian 12 to compile and link this package.
+# What the Swift toolchain needs to compile and link this package.
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
-build_packages=(librocksdb-dev libjemalloc-dev libxxhash-dev libxml2 zlib1g-dev libstdc++-12-dev libc6-dev binutils git)
+build_packages=(lib{rocksdb,jemalloc,xxhash,bz2,lz4,snappy,zstd,c6}-dev zlib1g-dev binutils git)
+# These names differ between releases. g++ brings the matching libstdc++.
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then build_packages+=(libxml2 libstdc++-12-dev); else build_packages+=(g++); fi
 
 # make_venv DIRECTORY REQUIREMENTS: a Python environment with these packages, made anew when the list has changed.
 make_venv() {
@@ -74,12 +88,6 @@ install_ceph() (
     for file in *.deb; do dpkg-deb --extract "$file" ceph; done
     mv ceph ..
 )
-
-require_swift() {
-    command -v swift >/dev/null && return 0
-    echo "Swift 6.3 is missing: install the toolchain for Debian 12 and put its usr/bin into PATH." >&2
-    return 1
-}
 
 # shellcheck source=script/progress.sh
 source script/progress.sh
