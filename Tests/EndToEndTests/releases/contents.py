@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 from botocore.exceptions import ClientError
@@ -56,11 +56,12 @@ def describe_bucket(s3: Any, bucket: str, with_access: bool) -> dict[str, Any]:
     return found
 
 
-def describe(node: Node, user_key: list[str] | None) -> dict[str, Any]:
-    """`user_key`: the access key and secret key of the user; None for a release without users."""
+def describe(node: Node, user_key: list[str] | None, buckets: Collection[str] = ()) -> dict[str, Any]:
+    """`user_key`: the access key and secret key of the user; None for a release without users. `buckets`: by default, all."""
     s3 = s3_client(node)
     found = {"list": answer(s3.list_buckets)}
-    found["buckets"] = {each["Name"]: describe_bucket(s3, each["Name"], bool(user_key)) for each in found["list"]["Buckets"]}
+    names = buckets or [each["Name"] for each in found["list"]["Buckets"]]
+    found["buckets"] = {name: describe_bucket(s3, name, bool(user_key)) for name in names}
     if user_key:
         iam, user = make_client(node, service="iam"), make_client(node, tuple(user_key))
         found["iam"] = answer(iam.get_account_authorization_details, Filter=["User", "Group", "Role", "LocalManagedPolicy"])
