@@ -2,9 +2,8 @@
 import PackageDescription
 
 // Fuzz targets for what reads bytes from disks and networks. A package of its own, because everything in it is compiled with libFuzzer's
-// instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, of `Authorization`, `Backup`,
-// `GRPCServer`, `HTTP1Server`, `KeyValueStore`, `MetadataState`, `ObjectDataStore`, `PeerTransport`, `PromotionCore`, `ReplicaCore`,
-// `RequestLog`, `S3API`, `S3Requests` and `SharedOperations` only to those that decoders need, so that little else has to be compiled.
+// instrumentation (`swift build --sanitize=fuzzer`): the modules are links to the sources of the package above, in the larger modules
+// only to those that decoders need, so that little else has to be compiled.
 // `script/fuzz` builds and runs it.
 let package = Package(
     name: "fuzz",
@@ -15,7 +14,10 @@ let package = Package(
         .target(name: "Addresses", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "Crypto"),
         .target(name: "CChecksum"),
+        .target(name: "CInflate", linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CInputTime"),
+        .target(name: "BodyCore"),
+        .target(name: "Engines"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
         .target(name: "Fairness", dependencies: ["RequestLog", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "FileAccess"),
@@ -78,7 +80,24 @@ let package = Package(
         .executableTarget(name: "fuzz-policy", dependencies: ["AccessPolicy"]),
         .executableTarget(name: "fuzz-record", dependencies: ["Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-configuration-change", dependencies: ["Raft"]),
-        .executableTarget(name: "fuzz-peer-message", dependencies: ["PromotionCore", "ReplicaCore"]),
+        .executableTarget(
+            name: "fuzz-peer-message",
+            dependencies: [
+                "BodyCore", "BodyIdentity", "ObjectDataStore", "PromotionCore", "ReplicaCore",
+                .product(name: "NIOCore", package: "swift-nio"),
+            ]),
+        .executableTarget(name: "fuzz-state", dependencies: ["BodyIdentity", "MetadataState"]),
+        .executableTarget(
+            name: "fuzz-node-file",
+            dependencies: [
+                "FileAccess", "FileAccessTestKit", "KeyValueStore", "MetadataState", "PromotionCore", "Raft", "ReplicaCore",
+            ]),
+        .executableTarget(
+            name: "fuzz-text",
+            dependencies: [
+                "Addresses", "Authorization", "Checksum", "Crypto", "IAM", "MetadataState", "ReplicaCore",
+                "S3API", "TextFormats",
+            ]),
         .executableTarget(name: "fuzz-command", dependencies: ["Raft", "ReplicaCore"]),
         .executableTarget(name: "fuzz-replication-record", dependencies: ["ReplicaCore"]),
         .executableTarget(
@@ -107,11 +126,13 @@ let package = Package(
         .executableTarget(
             name: "fuzz-migration-source",
             dependencies: [
-                "SharedOperations", "Crypto", "MetadataState", "S3API", "S3Requests", "TextFormats",
+                "Authorization", "CInflate", "Checksum", "Crypto", "Engines", "MetadataState", "S3API", "S3Requests",
+                "SharedOperations", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .executableTarget(
-            name: "fuzz-xml", dependencies: ["CLibXML2", "MetadataState", "S3API", "TextFormats"],
+            name: "fuzz-xml",
+            dependencies: ["Authorization", "CLibXML2", "MetadataState", "S3API", "SharedOperations", "TextFormats"],
             swiftSettings: [.unsafeFlags(["-Xcc", "-I/usr/include/libxml2"])]),
         .executableTarget(
             name: "fuzz-peer-session",
@@ -127,7 +148,7 @@ for target in package.targets where target.type == .executable {
     target.linkerSettings = [.unsafeFlags(["-Xlinker", "--wrap=LLVMFuzzerTestOneInput"])]
 }
 
-for target in package.targets where target.type != .system && !["CChecksum", "CInputTime"].contains(target.name) {
+for target in package.targets where target.type != .system && !["CChecksum", "CInflate", "CInputTime"].contains(target.name) {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [
             .enableUpcomingFeature("ExistentialAny"),

@@ -9,6 +9,9 @@ package enum ReplicationRecordCheck {
         if let record = try? SessionRecord.decode(bytes) { precondition(record.encode() == bytes) }
         if let record = try? RequestRecord(document: bytes) { precondition(record.encode() == bytes) }
         if let record = try? Topology.decode(bytes) { precondition(record.encode() == bytes) }
+        if let record = try? RestoreState.decode(bytes) { precondition((try? RestoreState.decode(record.encode())) == record) }
+        if let step = try? RestoreStep(decoding: bytes) { precondition((try? RestoreStep(decoding: step.encoded())) == step) }
+        _ = try? ResultPage(number: 0, stored: bytes, contribution: StateDigest(low: 0, high: 0)).decode()
         let context = MemberContext(decoding: bytes)
         if context.update != nil { precondition(context.encoded() == bytes) }
         checkOutcome(bytes)

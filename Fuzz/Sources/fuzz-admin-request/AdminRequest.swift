@@ -39,6 +39,7 @@ private func nodes(_ fields: RequestFields) {
 
 private func sites(_ fields: RequestFields) {
     _ = (try? fields.counts("voters"), try? fields.list("leader_sites"), fields.summary)
+    _ = (try? fields.texts("voters"), try? fields.milliseconds("id"))
     guard let survivors = try? fields.nodeIDs("survivors") else { return }
     precondition(!survivors.isEmpty && !survivors.contains(0), "survivors are node ids")
     precondition(Set(survivors).count == survivors.count, "no survivor is named twice")

@@ -1,7 +1,9 @@
 import Backup
 import BodyIdentity
+import Checksum
 import FileAccess
 import FileAccessTestKit
+import MetadataState
 
 /// A snapshot file: opened and read to its end, or refused by a `BackupError` that blames the file. What is read encodes to the same header,
 /// and its sections are those that the header tells of. So are those of its beginning, up to the end of the store.
@@ -12,6 +14,7 @@ import FileAccessTestKit
 public func fuzzBackupFile(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     let input = Array(UnsafeBufferPointer(start: data, count: count))
     guard let choice = input.first else { return 0 }
+    checkBase(Array(input.dropFirst()))
     let isStateAlone = choice & 4 != 0
     switch choice & 3 {
     case 0: _ = isRead(Array(input.dropFirst()), isStateAlone)
@@ -32,6 +35,7 @@ private func crafted(_ input: ArraySlice<UInt8>, _ isStateAlone: Bool) -> [UInt8
 }
 
 private func isRead(_ bytes: [UInt8], _ isStateAlone: Bool) -> Bool {
+    let passesAsStream = passesAsStream(bytes)
     let (disk, path) = (FaultyFileSystem(), "/file.snap")
     do throws(FileSystemError) { try disk.open(path, .createNew).write(bytes) } catch {
         preconditionFailure("a healthy disk is written: \(error)")
@@ -43,12 +47,31 @@ private func isRead(_ bytes: [UInt8], _ isStateAlone: Bool) -> Bool {
             : try OpenedBackup(opening: path, fileSystem: disk)
         try opened.verify()
         precondition(bytes.starts(with: opened.header.encode()), "what is read encodes to the same header")
+        precondition(passesAsStream || isStateAlone, "a whole file is a whole stream")
         try walk(opened, hasBodies: opened.header.hasBodies && !isStateAlone)
         return true
     } catch {
         precondition(error.isOfFile, "a healthy disk is not to blame: \(error)")
         return false
     }
+}
+
+private func passesAsStream(_ bytes: [UInt8]) -> Bool {
+    var check = BackupStreamCheck(name: "stream")
+    let pieceByteCount = bytes.count / 7 + 1
+    for start in stride(from: 0, to: bytes.count, by: pieceByteCount) {
+        do { try check.update(Array(bytes[start...].prefix(pieceByteCount))) } catch { return false }
+    }
+    return (try? check.finish()) != nil
+}
+
+/// What a client sends to ask for a differential backup. Its inventory is decoded only when it is searched.
+private func checkBase(_ fields: [UInt8]) {
+    var bytes = fields
+    bytes.appendLittleEndian(fields.withUnsafeBytes { CRC32C.checksum($0) })
+    guard let base = try? BackupBase(decoding: bytes) else { return }
+    var cursor = BodyInventory.Cursor(base.inventory)
+    _ = cursor.contains(BodyID(origin: .max, sequence: .max))
 }
 
 /// What is whole is whole again, and has the sections that its header tells of.

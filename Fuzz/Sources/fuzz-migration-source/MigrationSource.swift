@@ -1,10 +1,12 @@
+import Engines
 import MetadataState
 import NIOHTTP1
 import S3Requests
 import SharedOperations
 import TextFormats
 
-/// An answer of the server that is migrated from: lines of headers, an empty line, and the body. Every parser gets all of it.
+/// An answer of an outside store, or of the server that is migrated from: lines of headers, an empty line, and the body. Every parser
+/// gets all of it.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzzMigrationSource(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     var rest = Array(UnsafeBufferPointer(start: data, count: count))[...]
@@ -20,7 +22,25 @@ public func fuzzMigrationSource(_ data: UnsafePointer<UInt8>, _ count: Int) -> C
     checkHead(headers)
     checkError(headers, Array(rest))
     if let document = try? XMLReader.read(Array(rest)) { checkListings(document) }
+    checkSettings(Array(rest))
+    checkExport(Array(rest))
     return 0
+}
+
+private func checkSettings(_ body: [UInt8]) {
+    for name in ["object-lock", "retention", "legal-hold"] { _ = try? SourceLock.isInForce(name, body) }
+    _ = try? SourceLifecycle(body).document
+    guard let policy = try? MinIOPolicy(json: body) else { return }
+    _ = (try? policy.translated(), try? policy.translated(forBucket: "logs"))
+}
+
+private func checkExport(_ body: [UInt8]) {
+    guard let archive = try? ZipArchive(body) else { return }
+    let byteCountMax = 1 << 16
+    for entry in archive.entries {
+        guard let content = try? archive.content(of: entry, byteCountMax: byteCountMax) else { continue }
+        precondition(content.count <= byteCountMax, "an entry is bounded")
+    }
 }
 
 private func checkHead(_ headers: HTTPHeaders) {
@@ -56,6 +76,10 @@ private func checkListings(_ document: XMLElement) {
         precondition(page.versions.count == entries.count, "no entry is dropped")
         precondition(page.versions.filter(\.isDeleteMarker).count == document.all("DeleteMarker").count, "or changes its kind")
         precondition(isTruncated == (page.next != nil), "a page that is cut short does not pass for the last one")
+    }
+    if let page = try? OutsidePage(document, root: "root/", prefix: "a") {
+        precondition(page.entries.allSatisfy { $0.key.utf8.starts(with: "a".utf8) }, "only requested keys are listed")
+        precondition(!isTruncated || !page.isLast, "a page that is cut short does not pass for the last one")
     }
     if let page = try? SourceBucketPage(document) {
         precondition(!page.names.contains(""), "a request for a bucket names one")

@@ -19,6 +19,7 @@ public func fuzzS3Request(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     guard count >= 4 else { return 0 }
     let choice = Choice(rawValue: input[0])
     var request = Head(choice, lines: input[4...])
+    readHeaders(of: request)
     if choice.contains(.isSigned) {
         if choice.contains(.isPresigned) { request.presign() } else { request.sign(choice) }
         let verifier = SignatureVerifier(region: Signer.region, credentials: Signer.credentials)
@@ -31,6 +32,18 @@ public func fuzzS3Request(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
         compare(request, known: SignatureVerifier(region: Signer.region, credentials: Signer.credentials))
     }
     return 0
+}
+
+/// The headers that the HTTP server reads before admission, and operations after it.
+private func readHeaders(of request: Head) {
+    let headers = request.headers
+    _ = HTTPRequestHeadFields(HTTPRequestHead(version: .http1_1, method: request.method, uri: request.target, headers: headers))
+    _ = (
+        try? StoredAttributes(headers), try? WriteConditions(writeHeaders: headers),
+        try? WriteConditions(deleteHeaders: headers)
+    )
+    for source in headers["x-amz-copy-source"] { _ = try? CopySource(header: source) }
+    InternalParsers.read(headers)
 }
 
 private struct Choice: OptionSet {

@@ -1,6 +1,8 @@
+import Authorization
 import CLibXML2
 import MetadataState
 import S3API
+import SharedOperations
 import TextFormats
 
 /// A document of a request, with libxml2 as the judge. What we read it reads, with the same elements and the same text; what only it reads
@@ -21,6 +23,11 @@ public func fuzzXML(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
             preconditionFailure("what libxml2 refuses is not read")
         }
         compare(root, judged)
+        _ = (try? CORSConfiguration(root), try? PublicAccessBlock(root), ObjectOwnership(controls: input))
+        _ = (
+            try? NotificationConfiguration(root), try? NotificationConfiguration(stored: input), try? TagSet(root, of: .object)
+        )
+        InternalParsers.read(root)
         if let rules = try? LifecycleConfiguration(root) {
             precondition((try? LifecycleConfiguration(document: rules.encode())) == rules, "lifecycle rules are stored whole")
         }

@@ -1,0 +1,1 @@
+../../../Sources/Access/Authorization/Rules/PublicAccessBlock.swift

@@ -1,0 +1,1 @@
+../../../Sources/Consensus/BodyCore/BodyFailure.swift

@@ -1,0 +1,1 @@
+../../../Sources/Storage/MetadataState/Parts/PartTask.swift

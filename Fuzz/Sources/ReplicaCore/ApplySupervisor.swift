@@ -1,0 +1,1 @@
+../../../Sources/Consensus/ReplicaCore/Apply/ApplySupervisor.swift

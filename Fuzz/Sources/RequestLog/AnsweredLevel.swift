@@ -1,0 +1,1 @@
+../../../Sources/Base/RequestLog/AnsweredLevel.swift

@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/S3API/Operations/ContinuationToken.swift

@@ -1,0 +1,1 @@
+../../../Sources/Engine/S3Requests/Store/OutsidePage+XML.swift

@@ -1,0 +1,1 @@
+../../../Sources/Engine/Replication/StateStorage/StateStorageError.swift

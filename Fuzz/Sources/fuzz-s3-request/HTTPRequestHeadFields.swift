@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/HTTP1Server/HTTPRequestHeadFields.swift

@@ -1,0 +1,1 @@
+../../../Sources/Storage/Maintenance/Collection/HorizonKey.swift

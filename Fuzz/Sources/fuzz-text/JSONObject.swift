@@ -1,0 +1,1 @@
+../../../Sources/Access/OpenID/JSONObject.swift

@@ -1,0 +1,1 @@
+../../../Sources/Engine/Replication/Joining/JoinSecret.swift
