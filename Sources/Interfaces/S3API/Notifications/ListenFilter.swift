@@ -44,7 +44,7 @@ package struct ListenFilter: Sendable {
         }
         guard !objectEvents.isEmpty || !bucketEvents.isEmpty else {
             throw .invalidArgument(
-                "This server emits none of these events: it reports only changes, and has no replication or tiering.",
+                "This server emits none of these events: it reports only changes, and nothing about replication or tiers.",
                 name: "events", value: names.joined(separator: ","))
         }
     }

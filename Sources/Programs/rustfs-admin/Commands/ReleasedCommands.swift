@@ -3,7 +3,7 @@ import ArgumentParser
 
 struct ReleasedCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "released", abstract: "Inspect and discard the queues of released external bodies.",
+        commandName: "released", abstract: "Inspect and discard the queues of released client-managed bodies.",
         subcommands: [List.self, Discard.self])
 
     static let censusNotice = "A census of external bodies is running. Released bodies are delivered once it has finished."
