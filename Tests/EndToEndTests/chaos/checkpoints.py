@@ -19,6 +19,7 @@ from typing import Any
 
 from support import backups
 from support.cluster import Node, wait_until
+from support.light import connection_to
 
 from chaos.workload import INLINE_BYTES, History
 
@@ -42,7 +43,7 @@ FAILED_CHECK = re.compile(r"^.*(?:the state is damaged|\.partial is ).*$", re.MU
 
 def post(node: Node, path: str, document: dict[str, Any], seconds: float = TIMEOUT_SECONDS) -> tuple[int | None, str]:
     """Status and text of the answer; no status if there is no answer."""
-    connection = http.client.HTTPConnection("127.0.0.1", node.admin_port, timeout=seconds)
+    connection = connection_to("127.0.0.1", node.admin_port, seconds, node.tls)
     try:
         connection.request("POST", path, json.dumps(document), {"Content-Type": "application/json"})
         response = connection.getresponse()

@@ -16,6 +16,8 @@ TTL_SECONDS = 2
 
 
 class LockedCounter:
+    pause_seconds_max = 0.2
+
     def __init__(self, nodes, history, seed):
         self.addresses, self.history = [node.grpc_address for node in nodes], history
         self.stopping = threading.Event()
@@ -38,7 +40,7 @@ class LockedCounter:
 
     def run(self, number, dice):
         with self.connect(number, timeout=6) as client:
-            while not self.stopping.wait(dice.uniform(0, 0.2)):
+            while not self.stopping.wait(dice.uniform(0, self.pause_seconds_max)):
                 try:
                     lock = client.lock(BUCKET, "lock", ttl=TTL_SECONDS)
                     if lock.acquire(timeout=5):

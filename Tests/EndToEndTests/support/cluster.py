@@ -12,7 +12,7 @@ import subprocess
 import time
 import weakref
 
-from support.light import LightClient
+from support.light import LightClient, connection_to
 from support.proxy import Proxy
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -91,6 +91,9 @@ def wait_until_listening(node):
 
 class Node:
     """One server: its configuration, its process, what its administration endpoint says."""
+
+    # The SSL context for its clients, if it serves TLS.
+    tls = None
 
     def __init__(self, cluster, number, data, s3_port, admin_port, peer_port, grpc_port):
         self.cluster, self.number, self.data = cluster, number, pathlib.Path(data)
@@ -174,7 +177,7 @@ class Node:
 
     def _get(self, path, timeout=None):
         timeout = timeout or (30 if IS_PATIENT and self.is_running() else 2)
-        connection = http.client.HTTPConnection("127.0.0.1", self.admin_port, timeout=timeout)
+        connection = connection_to("127.0.0.1", self.admin_port, timeout, self.tls)
         try:
             connection.request("GET", path)
             response = connection.getresponse()
@@ -193,7 +196,7 @@ class Node:
 
     def client(self, timeout=15):
         wait_until_listening(self)
-        return LightClient(self.s3_port, timeout=timeout)
+        return LightClient(self.s3_port, timeout=timeout, tls=self.tls)
 
     def log(self):
         return self.log_path.read_text(errors="replace") if self.log_path.exists() else ""

@@ -33,11 +33,18 @@ class NotSent(OSError):
     """There was no connection: the server cannot have seen anything of the request."""
 
 
+def connection_to(host, port, timeout, tls=None):
+    """`tls` is an SSL context, or None for plain HTTP."""
+    if tls:
+        return http.client.HTTPSConnection(host, port, timeout=timeout, context=tls)
+    return http.client.HTTPConnection(host, port, timeout=timeout)
+
+
 class LightClient:
     """Not for several threads. A request that fails closes the connection; nothing is ever sent twice."""
 
-    def __init__(self, port, host="127.0.0.1", access_key="rustfsadmin", secret_key="rustfsadmin", timeout=15):
-        self.host, self.port, self.timeout = host, port, timeout
+    def __init__(self, port, host="127.0.0.1", access_key="rustfsadmin", secret_key="rustfsadmin", timeout=15, tls=None):
+        self.host, self.port, self.timeout, self.tls = host, port, timeout, tls
         self.access_key, self.secret_key = access_key, secret_key
         self._connection = None
         self._day, self._key = None, b""
@@ -48,7 +55,7 @@ class LightClient:
         fields = {"host": f"{self.host}:{self.port}", **{name.lower(): value for name, value in (headers or {}).items()}}
         self.sign(method, target, query, body, fields)
         if self._connection is None:
-            self._connection = http.client.HTTPConnection(self.host, self.port, timeout=self.timeout)
+            self._connection = connection_to(self.host, self.port, self.timeout, self.tls)
         try:
             if self._connection.sock is None:
                 try:

@@ -6,12 +6,15 @@ everything until it is healed, and connections may be cut then.
 
 Commands are lines of JSON on standard input, each answered by a line:
     {"rules": [{"from": 1, "to": 2, "hold": true, "delay_ms": [20, 80], "loss": 0.05}], "cut": [[1, 2]]}
-All links without a rule are healthy.
+All links without a rule are healthy. TLS hides the hello, so a command may also name each node's process: "processes": [[1, 4711]].
 """
 
 import asyncio
+import contextlib
 import json
+import os
 import random
+import socket
 import struct
 import subprocess
 import sys
@@ -24,16 +27,18 @@ CHUNK_BYTES = 64 * 1024
 # How much one direction of one connection keeps while it is delayed; the sender then sees a full socket.
 QUEUE_CHUNKS = 64
 LOSS_STALL_SECONDS = (0.2, 0.6)
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 
 
 class Network:
     def __init__(self, seed):
         self.rules, self.generator = {}, random.Random(seed)
-        self.connections = set()
+        self.connections, self.processes = set(), []
         self.changed = asyncio.Event()
         self.counts = {"connections": 0, "held_chunks": 0, "delayed_chunks": 0, "lost_chunks": 0, "cut_connections": 0}
 
     def apply(self, command):
+        self.processes = command.get("processes", [])
         self.rules = {(rule["from"], rule["to"]): rule for rule in command.get("rules", [])}
         for pair in map(frozenset, command.get("cut", [])):
             for connection in [each for each in self.connections if each.pair == pair]:
@@ -119,12 +124,34 @@ class Connection:
             await asyncio.gather(reader, return_exceptions=True)
 
 
+def owner_of(writer, processes):
+    """The node whose process has the other end of this connection."""
+    (source, source_port), (target, target_port) = writer.get_extra_info("peername"), writer.get_extra_info("sockname")
+    # See sock_diag(7). Reading all of /proc/net/tcp for each connection would stall the other links.
+    request = struct.pack(
+        "!BBxxiHH16s16s4xq", socket.AF_INET, socket.IPPROTO_TCP, -1, source_port, target_port, *map(socket.inet_aton, (source, target)), -1)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHH8x", 16 + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST) + request)
+        kind, inode = struct.unpack_from("=4xH78xI", kernel.recv(4096))
+    if kind != SOCK_DIAG_BY_FAMILY:
+        raise ConnectionError("the other end is closed")
+    for node, pid in processes:
+        with contextlib.suppress(OSError):
+            for descriptor in os.listdir(f"/proc/{pid}/fd"):
+                with contextlib.suppress(OSError):
+                    if os.readlink(f"/proc/{pid}/fd/{descriptor}") == f"socket:[{inode}]":
+                        return node
+    raise ConnectionError("no known process has dialled")
+
+
 async def accept(network, acceptor, port, reader, writer):
     server_writer = None
     try:
         hello = await reader.readexactly(HELLO_BYTES)
         (dialler,) = struct.unpack_from("<Q", hello, SENDER_OFFSET)
         server_reader, server_writer = await asyncio.open_connection("127.0.0.1", port)
+        if network.processes:
+            dialler = owner_of(writer, network.processes)
         await Connection(network, dialler, acceptor, ((reader, writer), (server_reader, server_writer))).run(hello)
     except (OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
         pass
@@ -154,15 +181,17 @@ class Proxy:
     def __init__(self, routes, seed=0):
         self.lock = threading.Lock()
         self.process = subprocess.Popen(
-            [sys.executable, __file__, str(seed), json.dumps(routes)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [sys.executable, __file__, str(seed), json.dumps(routes)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+            start_new_session=True,
         )
         if self.process.stdout.readline().strip() != "ready":
             raise RuntimeError("the proxy did not start")
 
-    def apply(self, rules=(), cut=()):
+    def apply(self, rules=(), cut=(), processes=()):
         """Replaces all rules. Returns what the proxy has counted so far."""
         with self.lock:
-            self.process.stdin.write(json.dumps({"rules": list(rules), "cut": [sorted(pair) for pair in cut]}) + "\n")
+            command = {"rules": list(rules), "cut": [sorted(pair) for pair in cut], "processes": list(processes)}
+            self.process.stdin.write(json.dumps(command) + "\n")
             self.process.stdin.flush()
             return json.loads(self.process.stdout.readline())
 
