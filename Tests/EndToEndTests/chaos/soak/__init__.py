@@ -1,0 +1,1 @@
+"""A long run with every feature on: docs/internals/chaos.md#soak."""
