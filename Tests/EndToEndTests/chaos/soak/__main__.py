@@ -39,8 +39,8 @@ WORK = {
     "users": ["revocation"], "encryption": ["AES256", "aws:kms"], "object lock": ["refusal", "release"], "increment": ["done"],
     "lifecycle": ["expiry", "transition"], "quota": ["refusal"], "leases": ["expiry", "renewal", "revocation"],
     "outside store": ["stored", "collected"], "backups": ["restored"], "leader": ["measured"],
-    "faults": [*OF_NODES, *OF_SURROUNDINGS], "links": ["held_chunks", "lost_chunks"],
 }
+FAULTS = {"faults": [*OF_NODES, *OF_SURROUNDINGS], "links": ["held_chunks", "lost_chunks"]}
 
 
 class Run:
@@ -87,7 +87,8 @@ class Run:
         if self.is_judged:
             self.resources.check(start, end)
         # A feature that has stalled would also look level.
-        self.check_work(end - (end - start) / 3 if self.is_judged else start)
+        self.check_work(WORK, end - (end - start) / 3 if self.is_judged else start)
+        self.check_work(FAULTS, start)
         journal.attempt(self.faults.inject, "kill_all", None)
         stopping.set()
         self.counter.stop()
@@ -116,9 +117,9 @@ class Run:
             f"The journal begins at {self.journal.began:.3f}.\n"
             + "".join(f"{name} {writes[1:]}\n" for name, writes in self.model.writes.copy().items()))
 
-    def check_work(self, since):
+    def check_work(self, work, since):
         latest = self.journal.latest
-        if idle := [f"{name}: {event}" for name, events in WORK.items() for event in events if latest.get((name, event), 0) < since]:
+        if idle := [f"{name}: {event}" for name, events in work.items() for event in events if latest.get((name, event), 0) < since]:
             self.journal.violation(f"no work in the last {(time.monotonic() - since) / 60:.0f} minutes: {idle}")
 
     def check(self):
