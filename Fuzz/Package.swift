@@ -13,6 +13,7 @@ let package = Package(
         .target(name: "AccessPolicy", dependencies: ["TextFormats"]),
         .target(name: "Addresses", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "Crypto"),
+        .target(name: "CCryptoBoringSSL", dependencies: ["Crypto"]),
         .target(name: "CChecksum"),
         .target(name: "CInflate", linkerSettings: [.linkedLibrary("z")]),
         .target(name: "CInputTime"),
@@ -67,7 +68,7 @@ let package = Package(
             name: "S3API",
             dependencies: [
                 "AccessPolicy", "Authorization", "Checksum", "Crypto", "Fairness", "HTTP1Server", "IAM", "MetadataState",
-                "SharedOperations", "TextFormats",
+                "SharedOperations", "TextFormats", "CCryptoBoringSSL",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .target(name: "S3Requests", dependencies: ["TextFormats", .product(name: "NIOHTTP1", package: "swift-nio")]),

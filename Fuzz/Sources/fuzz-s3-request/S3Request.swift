@@ -37,7 +37,7 @@ public func fuzzS3Request(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
 /// The headers that the HTTP server reads before admission, and operations after it.
 private func readHeaders(of request: Head) {
     let headers = request.headers
-    _ = HTTPRequestHeadFields(HTTPRequestHead(version: .http1_1, method: request.method, uri: request.target, headers: headers))
+    HeadFieldsCheck.read(HTTPRequestHead(version: .http1_1, method: request.method, uri: request.target, headers: headers))
     _ = (
         try? StoredAttributes(headers), try? WriteConditions(writeHeaders: headers),
         try? WriteConditions(deleteHeaders: headers)
