@@ -71,7 +71,8 @@ let package = Package(
                 "SharedOperations", "TextFormats", "CCryptoBoringSSL",
                 .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
-        .target(name: "S3Requests", dependencies: ["TextFormats", .product(name: "NIOHTTP1", package: "swift-nio")]),
+        .target(
+            name: "S3Requests", dependencies: ["Engines", "TextFormats", .product(name: "NIOHTTP1", package: "swift-nio")]),
         .target(name: "AdminDocuments"),
         .executableTarget(name: "fuzz-admin-request", dependencies: ["Addresses", "AdminDocuments"]),
         .executableTarget(
@@ -127,7 +128,7 @@ let package = Package(
         .executableTarget(
             name: "fuzz-migration-source",
             dependencies: [
-                "Authorization", "CInflate", "Checksum", "Crypto", "Engines", "MetadataState", "S3API", "S3Requests",
+                "Authorization", "CInflate", "Checksum", "Crypto", "MetadataState", "S3API", "S3Requests",
                 "SharedOperations", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),

@@ -1,4 +1,3 @@
-import Engines
 import MetadataState
 import NIOHTTP1
 import S3Requests
@@ -77,10 +76,7 @@ private func checkListings(_ document: XMLElement) {
         precondition(page.versions.filter(\.isDeleteMarker).count == document.all("DeleteMarker").count, "or changes its kind")
         precondition(isTruncated == (page.next != nil), "a page that is cut short does not pass for the last one")
     }
-    if let page = try? OutsidePage(document, root: "root/", prefix: "a") {
-        precondition(page.entries.allSatisfy { $0.key.utf8.starts(with: "a".utf8) }, "only requested keys are listed")
-        precondition(!isTruncated || !page.isLast, "a page that is cut short does not pass for the last one")
-    }
+    OutsidePageCheck.check(document, isTruncated: isTruncated)
     if let page = try? SourceBucketPage(document) {
         precondition(!page.names.contains(""), "a request for a bucket names one")
         precondition(!isTruncated || page.continuationToken != nil, "a page that is cut short does not pass for the last one")
