@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import os
 import pathlib
+import re
 import sys
 import threading
 
@@ -165,7 +166,8 @@ def test_an_upgrade_with_a_rollback_loses_nothing_and_the_earlier_backup_restore
     if new_version > old_version:
         assert first.stop() == 0
         first.binary, logged = PREVIOUS, len(first.log())
-        assert first.start().process.wait(60) > 0 and "newer" in first.log()[logged:]
+        assert first.start().process.wait(60) == 1
+        assert re.search("newer (build|release)|layout version is unknown", first.log()[logged:])
         first.kill()
         first.binary = BINARY
         cluster.wait_until_ready(120, [first.start()])
@@ -179,8 +181,7 @@ def test_an_upgrade_with_a_rollback_loses_nothing_and_the_earlier_backup_restore
     finish_upload(first)
     assert_controls_work(cluster, {"controls": controls})
     admin(first, "metadata", "verify", "--deep")
-    snapshots = [node.log().count("Installed a snapshot") for node in cluster.nodes]
-    print(f"Checked {sum(len(load.written) for load in traffic.loads)} S3 and {len(traffic.keys)} gRPC writes. Raft snapshots: {snapshots}")
+    print(f"Checked {sum(len(load.written) for load in traffic.loads)} S3 and {len(traffic.keys)} gRPC writes.")
 
     admin(first, "metadata", "snapshot", "restore", "--path", str(backup), "--yes")
     assert_kept(contents, describe(first, user_key))
@@ -195,3 +196,27 @@ def test_an_upgrade_with_a_rollback_loses_nothing_and_the_earlier_backup_restore
     cluster.start()
     assert_kept(contents, describe(first, user_key))
     assert_controls_work(cluster, {"controls": controls})
+
+
+@pytest.mark.parametrize(("sender", "receiver"), [(PREVIOUS, BINARY), (BINARY, PREVIOUS)], ids=["to-new", "to-previous"])
+def test_each_release_installs_a_raft_snapshot_of_the_other(own_cluster, sender, receiver):
+    cluster = own_cluster(1, raft={"max_log_entries": 100})
+    leader = cluster.nodes[0]
+    leader.binary = PREVIOUS
+    (cluster.replication["cluster_version_max"],) = versions(cluster.start())
+    assert leader.stop() == 0
+    leader.binary = sender
+    cluster.write_configuration(leader)
+    cluster.start()
+    write_objects(leader)
+    wait_until(lambda: "A snapshot was taken" in leader.log(), 120, "a snapshot")
+
+    newcomer = cluster.newcomer(2)
+    newcomer.binary = receiver
+    assert newcomer.start().status()
+    admin(leader, "metadata", "add-node", "--id", "2", "--address", f"127.0.0.1:{newcomer.peer_port}")
+    cluster.wait_until_ready()
+    assert "Installed a snapshot" in newcomer.log()
+    admin(leader, "metadata", "verify", "--deep")
+    older, newer = (leader, newcomer) if sender == PREVIOUS else (newcomer, leader)
+    assert_kept(describe(older, None), describe(newer, None))
