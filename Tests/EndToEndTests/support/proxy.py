@@ -33,7 +33,7 @@ NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 class Network:
     def __init__(self, seed):
         self.rules, self.generator = {}, random.Random(seed)
-        self.connections, self.processes = set(), []
+        self.connections, self.processes, self.owners = set(), [], {}
         self.changed = asyncio.Event()
         self.counts = {"connections": 0, "held_chunks": 0, "delayed_chunks": 0, "lost_chunks": 0, "cut_connections": 0}
 
@@ -124,7 +124,7 @@ class Connection:
             await asyncio.gather(reader, return_exceptions=True)
 
 
-def owner_of(writer, processes):
+def owner_of(writer, network):
     """The node whose process has the other end of this connection."""
     (source, source_port), (target, target_port) = writer.get_extra_info("peername"), writer.get_extra_info("sockname")
     # See sock_diag(7). Reading all of /proc/net/tcp for each connection would stall the other links.
@@ -133,15 +133,20 @@ def owner_of(writer, processes):
     with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
         kernel.send(struct.pack("=IHH8x", 16 + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST) + request)
         kind, inode = struct.unpack_from("=4xH78xI", kernel.recv(4096))
-    if kind != SOCK_DIAG_BY_FAMILY:
+    if kind != SOCK_DIAG_BY_FAMILY or not inode:
         raise ConnectionError("the other end is closed")
-    for node, pid in processes:
-        with contextlib.suppress(OSError):
-            for descriptor in os.listdir(f"/proc/{pid}/fd"):
-                with contextlib.suppress(OSError):
-                    if os.readlink(f"/proc/{pid}/fd/{descriptor}") == f"socket:[{inode}]":
-                        return node
-    raise ConnectionError("no known process has dialled")
+    # Nodes dial in bursts. With one search for each connection, handshakes would time out and cause yet more connections.
+    name = f"socket:[{inode}]"
+    if name not in network.owners:
+        network.owners = {}
+        for node, pid in network.processes:
+            with contextlib.suppress(OSError):
+                for descriptor in os.listdir(f"/proc/{pid}/fd"):
+                    with contextlib.suppress(OSError):
+                        network.owners[os.readlink(f"/proc/{pid}/fd/{descriptor}")] = node
+    if name not in network.owners:
+        raise ConnectionError("no known process has dialled")
+    return network.owners[name]
 
 
 async def accept(network, acceptor, port, reader, writer):
@@ -151,7 +156,7 @@ async def accept(network, acceptor, port, reader, writer):
         (dialler,) = struct.unpack_from("<Q", hello, SENDER_OFFSET)
         server_reader, server_writer = await asyncio.open_connection("127.0.0.1", port)
         if network.processes:
-            dialler = owner_of(writer, network.processes)
+            dialler = owner_of(writer, network)
         await Connection(network, dialler, acceptor, ((reader, writer), (server_reader, server_writer))).run(hello)
     except (OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
         pass
