@@ -113,6 +113,9 @@ build_programs() {
     for name in "$@"; do build_release --product "$name" || return; done
 }
 
+# ending_with_script PROGRAM ARGUMENT...: runs it, and stops it if the script ends first. Bash does not pass SIGTERM on to its children.
+ending_with_script() { setpriv --pdeathsig TERM "$@"; }
+
 # build_server: builds the server and sets `programs` to the directory that contains it. RUSTFS_BOLT=1 selects the server that the
 # packages ship (script/bolt).
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
@@ -124,7 +127,7 @@ build_server() {
         echo 'If you interrupt it, the next run continues where it stopped.' >&2
     fi
     if [[ ${RUSTFS_BOLT-} == 1 ]]; then
-        script/bolt
+        ending_with_script script/bolt
         programs=$PWD/.build/bolt
     else
         build_programs rustfs-metadata

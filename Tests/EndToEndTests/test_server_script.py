@@ -117,6 +117,21 @@ def test_no_build_outlives_the_script(checkout, tmp_path, product, send, number)
     assert "could not be built" not in (tmp_path / "out").read_text()
 
 
+@pytest.mark.skipif(os.uname().machine != "x86_64", reason="BOLT runs only on x86-64")
+@pytest.mark.parametrize("step", ["rustfs-metadata", "layout"])
+def test_no_step_of_bolt_outlives_the_script(checkout, tmp_path, step):
+    for name, command in ("llvm-bolt-19", "exec swift build layout"), ("dpkg-query", "echo installed"), ("sha1sum", ":"):
+        (tmp_path / name).write_text(f"#!/bin/sh\n{command}\n")
+        (tmp_path / name).chmod(0o755)
+    (tmp_path / "Sources").symlink_to(ROOT / "Sources")
+    (tmp_path / f"{step}.hold").touch()
+    process = checkout.start("script/server", RUSTFS_BOLT="1")
+    child = int(checkout.expect("\n", f"{step}.pid"))
+    process.terminate()
+    until(lambda: not os.path.exists(f"/proc/{child}/cwd"))
+    assert not list(tmp_path.glob(".build/bolt/work.*"))
+
+
 def test_progress_without_a_terminal(checkout, tmp_path):
     (tmp_path / ".build/release.yaml").write_text(
         '  "C.tool-x86_64-unknown-linux-gnu-release.exe":\n    tool: shell\n    inputs: ["a a.o","b.o","c.o","Objects.LinkFileList"]\n')
