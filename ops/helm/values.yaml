@@ -14,6 +14,7 @@ storage:
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 # Settings for all members and readers (docs/configuration.md). A change restarts the pods one at a time.
+# With `openid`, the pods find the CA of Kubernetes in /etc/kubernetes-ca/ca.crt.
 config: {}
 # Secrets to mount at /etc/rustfs-secrets/NAME, for settings that name files, such as tls.certificate_file.
 secretMounts: []

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import secrets
 import ssl
 import subprocess
@@ -141,6 +142,18 @@ def test_the_chart_gives_the_objects_of_the_manifests(metric):
 
     done = helm("template", image={"tag": "1.0.0"}, backup={"enabled": True}, readers={"enabled": True, "scaleOnGateUtilization": metric})
     assert by_name(yaml.safe_load_all(done.stdout)) == by_name(manifests(metric)), done.stderr
+
+
+def test_the_chart_mounts_the_ca_file_that_the_manual_names_for_openid():
+    config = yaml.safe_load(re.search(r"```yaml\n(openid:.*?)```", (ROOT / "docs/access.md").read_text(), re.DOTALL)[1])
+    done = helm("template", config=config, readers={"enabled": True}, secretMounts=["tls"])
+    assert done.returncode == 0, done.stderr
+    by_kind = {each["kind"]: each for each in yaml.safe_load_all(done.stdout)}
+    for kind in "StatefulSet", "Deployment":
+        pod = by_kind[kind]["spec"]["template"]["spec"]
+        volumes = [each["name"] for each in pod["volumes"] if each.get("configMap") == {"name": "kube-root-ca.crt"}]
+        files = [f"{each['mountPath']}/ca.crt" for each in pod["containers"][0]["volumeMounts"] if each["name"] in volumes]
+        assert files == [config["openid"]["providers"][0]["ca_file"]]
 
 
 def test_the_chart_rejects_values_that_cannot_work():

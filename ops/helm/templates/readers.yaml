@@ -112,7 +112,13 @@ spec:
             {{- range $index, $name := .Values.secretMounts }}
             - {name: secret-{{ $index }}, mountPath: /etc/rustfs-secrets/{{ $name }}, readOnly: true}
             {{- end }}
+            {{- if .Values.config.openid }}
+            - {name: kubernetes-ca, mountPath: /etc/kubernetes-ca, readOnly: true}
+            {{- end }}
       volumes:
+        {{- if .Values.config.openid }}
+        - {name: kubernetes-ca, configMap: {name: kube-root-ca.crt}}
+        {{- end }}
         {{- range $index, $name := .Values.secretMounts }}
         - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}}}
         {{- end }}
