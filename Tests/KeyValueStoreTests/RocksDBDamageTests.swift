@@ -159,6 +159,39 @@ struct RocksDBDamageTests {
         #expect(errors.first?.detail.contains(file) == true, "\(errors)")
     }
 
+    /// RocksDB opens only 16 tables at the start, and since 10.5 it does not look at the others.
+    @Test("is refused when any of many tables is missing or cut short, and loses no other table", arguments: [false, true])
+    func oneOfManyTables(isMissing: Bool) throws {
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let path = directory.appending("store")
+        let families = (0..<20).map { ColumnFamily(index: $0, name: "family\($0)") }
+        do {
+            let store = try RocksDBStore(path: directory.appending("live"), families: families)
+            defer { store.close() }
+            let transaction = store.makeTransaction()
+            for family in families { transaction.put([1], for: [1], in: family) }
+            try store.commit(transaction, durability: .buffered)
+            try store.createCheckpoint(at: path)
+        }
+        let tables = try FileManager.default.contentsOfDirectory(atPath: path).filter { $0.hasSuffix(".sst") }
+        try #require(tables.count == families.count)
+        // If the manifest is outdated, a table that it does not name may hold the only copy of the records.
+        let unnamed = path + "/000002.sst"
+        try FileManager.default.copyItem(atPath: path + "/" + tables[0], toPath: unnamed)
+        for table in tables {
+            let file = URL(filePath: path + "/" + table)
+            let bytes = try Data(contentsOf: file)
+            try FileManager.default.removeItem(at: file)
+            if !isMissing { try bytes.dropLast(10).write(to: file) }
+            let error = #expect(throws: KeyValueStoreError.self) { try RocksDBStore(path: path, families: families).close() }
+            #expect(error?.code == .corruption)
+            #expect(error?.detail.contains(table.dropLast(3)) == true)
+            try bytes.write(to: file)
+        }
+        #expect(FileManager.default.fileExists(atPath: unnamed))
+    }
+
     /// RocksDB takes a record that reaches beyond the file for a torn one and drops the rest of the log: a flipped length
     /// in the last block would cost every commit behind it.
     @Test("is refused for a flipped length of any record in the log", arguments: [UInt8(0x40), 0x10, 0x7F])

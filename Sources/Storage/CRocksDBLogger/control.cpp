@@ -261,6 +261,31 @@ bool crocksdb_compact_tables(
     return status.ok();
 }
 
+void crocksdb_check_table_sizes(const rocksdb_options_t *options, const char *path, char **error) {
+#if !ROCKSDB_IS_BEFORE(10, 5)
+    std::vector<std::string> names;
+    if (!rocksdb::DB::ListColumnFamilies(options->rep, path, &names).ok()) return;
+    std::vector<rocksdb::ColumnFamilyDescriptor> families;
+    for (const auto &name : names) families.emplace_back(name, options->rep);
+    // Opening for writing would delete the tables that the manifest does not name, and the manifest may be what is wrong.
+    std::vector<rocksdb::ColumnFamilyHandle *> handles;
+    std::unique_ptr<rocksdb::DB> database;
+    if (!rocksdb::DB::OpenForReadOnly(options->rep, path, families, &handles, &database).ok()) return;
+    for (const auto handle : handles) delete handle;
+    std::vector<rocksdb::LiveFileMetaData> tables;
+    database->GetLiveFilesMetaData(&tables);
+    for (const auto &table : tables) {
+        const std::string file = table.directory + "/" + table.relative_filename;
+        uint64_t size = 0;
+        Status status = options->rep.env->GetFileSize(file, &size);
+        if (status.ok() && size != table.size) {
+            status = Status::Corruption(file + " has " + std::to_string(size) + " bytes instead of " + std::to_string(table.size));
+        }
+        if (!status.ok()) return report(status, error);
+    }
+#endif
+}
+
 bool crocksdb_table_fails_with(const char *path, const char *text) {
     return rocksdb::SstFileReader(rocksdb::Options()).Open(path).ToString().find(text) != std::string::npos;
 }

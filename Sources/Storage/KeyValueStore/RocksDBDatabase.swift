@@ -133,6 +133,7 @@ import Synchronization
         let joined = names.flatMap { $0 }
         let options: [OpaquePointer?] = unsafe native.families
         let database = unsafe native.database
+        try unsafe checkingRocksDB(path: path) { unsafe crocksdb_check_table_sizes(database, path, $0) }
         var message: UnsafeMutablePointer<CChar>?
         // One buffer of all names, so that their addresses hold together during the call.
         let handle = unsafe joined.withUnsafeBufferPointer { buffer in
