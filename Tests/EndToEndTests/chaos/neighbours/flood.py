@@ -103,8 +103,15 @@ class HttpConnection(Connection):
 
 
 def hpack_text(text: str) -> bytes:
-    """RFC 7541, section 5.2, for up to 254 bytes."""
-    return bytes([len(text)] if len(text) < 127 else [127, len(text) - 127]) + text.encode()
+    """RFC 7541, section 5.2."""
+    data = text.encode()
+    if len(data) < 127:
+        return bytes([len(data)]) + data
+    length, rest = [127], len(data) - 127
+    while rest > 127:
+        length.append(128 | rest & 127)
+        rest >>= 7
+    return bytes([*length, rest]) + data
 
 
 @dataclass
