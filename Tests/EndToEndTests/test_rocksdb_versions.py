@@ -4,7 +4,6 @@ import os
 import subprocess
 
 import pytest
-
 from support import backups
 from support.admin import rustfs_admin
 from support.bodies import get, put
