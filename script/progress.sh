@@ -75,9 +75,9 @@ build_quietly() (
     log=$(mktemp) status=0 build=''
     trap '[[ -z $build ]] || stop_build "$build"; rm -f "$log"' EXIT
     # The compilers allocate heavily, and run faster with jemalloc on huge pages.
-    exec {output}< <(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always exec swift build "$@" 2>&1)
+    exec {build_output}< <(LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always,metadata_thp:always exec swift build "$@" 2>&1)
     build=$!
-    (follow_build "$log" "$@") <&"$output" || exit 130
+    (follow_build "$log" "$@") <&"$build_output" || exit 130
     wait "$build" || status=$?
     build=''
     if [[ -t 2 ]] && ((progress_seconds)); then printf '\r\033[K' >&2; fi
