@@ -11,3 +11,10 @@
 #if ROCKSDB_IS_BEFORE(7, 8) || !ROCKSDB_IS_BEFORE(11, 0)
 #error "RocksDB 7.8 to 10 is required. Set RUSTFS_ROCKSDB_PREFIX to such a version (docs/operations/build.md)."
 #endif
+
+#define CROCKSDB_VERSION (ROCKSDB_MAJOR * 10000 + ROCKSDB_MINOR * 100 + ROCKSDB_PATCH)
+#if CROCKSDB_VERSION >= 80100 && CROCKSDB_VERSION < 80503
+#error "RocksDB 8.1.0 to 8.5.2 can lose records in a compaction. Set RUSTFS_ROCKSDB_PREFIX to another version (docs/operations/build.md)."
+#elif CROCKSDB_VERSION >= 90400 && CROCKSDB_VERSION < 90704
+#error "RocksDB 9.4.0 to 9.7.3 keep deleted files open. Set RUSTFS_ROCKSDB_PREFIX to another version (docs/operations/build.md)."
+#endif
