@@ -26,6 +26,8 @@ backup:
 readers:
   # Needs the secret rustfs-reader-token.
   enabled: false
+  # Set this if the first address of a pod is IPv6.
+  ipv6: false
   minReplicas: 2
   maxReplicas: 8
   # Enable this only if an adapter serves rustfs_metadata_gate_utilization: the autoscaler does not scale down without it.

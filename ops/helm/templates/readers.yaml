@@ -77,7 +77,7 @@ spec:
             - --data=/data/node
             - --join=http://rustfs-join:9100
             - --token-file=/etc/rustfs-join/token
-            - --advertise-address=$(POD_IP):7000
+            - --advertise-address={{ ternary "[$(POD_IP)]" "$(POD_IP)" (not (empty .Values.readers.ipv6)) }}:7000
           env:
             - name: POD_IP
               valueFrom:
