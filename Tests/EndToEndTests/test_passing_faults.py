@@ -16,6 +16,7 @@ import grpc
 import pytest
 from support.cluster import wait_until
 from support.disk import SmallDisk
+from support.receiver import ARN, Receiver
 from support.rpc import Store
 
 PATIENCE = 90
@@ -189,6 +190,23 @@ def test_a_busy_node_without_descriptors_survives(single):
     serves_again(single)
 
 
+def test_the_first_outgoing_request_survives_a_lack_of_descriptors(single):
+    queue = f"<QueueConfiguration><Queue>{ARN}</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration>"
+    with contextlib.closing(Receiver()) as receiver, contextlib.closing(single.client(PATIENCE)) as client:
+        single.configuration_path.write_text(single.configuration_path.read_text() + receiver.configuration)
+        start(single)
+        document = f"<NotificationConfiguration>{queue}</NotificationConfiguration>".encode()
+        assert client.request("PUT", "/files", "notification=", document, {"x-amz-skip-destination-validation": "true"}).status == 200
+        assert not receiver.tests
+        limits = resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        assert client.request("PUT", "/files/first").status == 200
+        wait_until(lambda: single.ended() or "failed: too many open files" in single.log(), PATIENCE, single.log)
+        assert single.ended() is None, single.log()
+        resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE, limits)
+        wait_until(lambda: ("ObjectCreated:Put", "first") in receiver.seen, PATIENCE, single.log)
+
+
 def test_clients_leave_descriptors_for_storage_with_a_hard_limit_of_1024(single):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))
@@ -200,7 +218,7 @@ def test_clients_leave_descriptors_for_storage_with_a_hard_limit_of_1024(single)
             for _ in range(count):
                 connections.enter_context(socket.create_connection(("127.0.0.1", port), PATIENCE))
         wait_until(lambda: put(single, "/files/large", bytes(1 << 20)) == 200, PATIENCE, single.log)
-        assert len(os.listdir(f"/proc/{single.process.pid}/fd")) < 512
+        assert len(os.listdir(f"/proc/{single.process.pid}/fd")) < 512 + 3 * os.cpu_count()
     assert "Too many open files" not in single.log()
     serves_again(single)
 

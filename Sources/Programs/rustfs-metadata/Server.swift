@@ -84,6 +84,8 @@ private struct Node: Service {
 
     private func runOnce() async throws {
         let lock = try EngineOpening.lock(engineConfiguration)
+        // Outgoing requests use these loops. NIO creates them at their first use, and traps if it gets no descriptors then.
+        _ = MultiThreadedEventLoopGroup.singleton
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount)
         try await ending(with: { try? await loops.shutdownGracefully() }) {
             switch (configuration.metadata.engineType, engineConfiguration.cluster) {
