@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdarg>
 #include <cstdio>
+#include <cstring>
 #include <memory>
 
 // The C interface takes loggers and has no function that makes one. This is what it takes (db/c.cc of RocksDB since 2.8); `install` finds out
@@ -31,6 +32,8 @@ class Lines final : public rocksdb::Logger {
 
     void Logv(const rocksdb::InfoLogLevel level, const char *format, va_list arguments) override {
         if (level < rocksdb::InfoLogLevel::WARN_LEVEL || level > rocksdb::InfoLogLevel::FATAL_LEVEL) return;
+        // Newer versions warn about this for each healthy table that 7.8 wrote.
+        if (std::strstr(format, "Tail prefetch size")) return;
         char text[2048];
         int count = std::vsnprintf(text, sizeof text, format, arguments);
         if (count > 0) line(context, level, text, std::min(size_t(count), sizeof text - 1));
