@@ -29,7 +29,7 @@ package struct ExportedState: Sendable {
             store = try Self.open(directory, cacheByteCount: Self.exportCacheByteCount)
             snapshot = store.makeSnapshot()
         } catch {
-            try? fileSystem.removeAll(directory)
+            ExportedCheckpoints.discard(directory, fileSystem: fileSystem)
             throw error
         }
     }
@@ -61,7 +61,7 @@ package struct ExportedState: Sendable {
             }
             snapshot = store.makeSnapshot()
         } catch {
-            try? fileSystem.removeAll(directory)
+            ExportedCheckpoints.discard(directory, fileSystem: fileSystem)
             throw error
         }
         do throws(BackupError) { try file.check(snapshot) } catch {
@@ -114,7 +114,7 @@ package struct ExportedState: Sendable {
     /// Blocks.
     package func remove() {
         store.close()
-        try? fileSystem.removeAll(directory)
+        ExportedCheckpoints.discard(directory, fileSystem: fileSystem)
     }
 
     /// Makes whatever reads it on another thread fail at once.

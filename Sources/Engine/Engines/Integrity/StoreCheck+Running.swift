@@ -20,7 +20,7 @@ extension StoreCheck {
             read(store(), isWanted)
         } checkpoint: {
             let path = ExportedCheckpoints.makePath(in: directory)
-            defer { try? fileSystem.removeAll(path) }
+            defer { ExportedCheckpoints.discard(path, fileSystem: fileSystem) }
             return readCheckpoint(of: store(), at: path, isWanted)
         }
     }
