@@ -263,14 +263,20 @@ bool crocksdb_compact_tables(
 
 void crocksdb_check_table_sizes(const rocksdb_options_t *options, const char *path, char **error) {
 #if !ROCKSDB_IS_BEFORE(10, 5)
+    // The opening will report a lasting error. After a passing one it could succeed, with the tables unchecked.
+    const auto fails = [&](const Status &status) {
+        const auto says = [&](int number) { return status.ToString().find(std::strerror(number)) != std::string::npos; };
+        if (says(EMFILE) || says(ENFILE) || says(ENOMEM) || says(EIO)) report(status, error);
+        return !status.ok();
+    };
     std::vector<std::string> names;
-    if (!rocksdb::DB::ListColumnFamilies(options->rep, path, &names).ok()) return;
+    if (fails(rocksdb::DB::ListColumnFamilies(options->rep, path, &names))) return;
     std::vector<rocksdb::ColumnFamilyDescriptor> families;
     for (const auto &name : names) families.emplace_back(name, options->rep);
     // Opening for writing would delete the tables that the manifest does not name, and the manifest may be what is wrong.
     std::vector<rocksdb::ColumnFamilyHandle *> handles;
     std::unique_ptr<rocksdb::DB> database;
-    if (!rocksdb::DB::OpenForReadOnly(options->rep, path, families, &handles, &database).ok()) return;
+    if (fails(rocksdb::DB::OpenForReadOnly(options->rep, path, families, &handles, &database))) return;
     for (const auto handle : handles) delete handle;
     std::vector<rocksdb::LiveFileMetaData> tables;
     database->GetLiveFilesMetaData(&tables);
