@@ -65,7 +65,7 @@ bool crocksdb_compact_tables(
     uint64_t table_byte_count, char **error);
 
 // Fails if a table that the manifest names is missing or has another size. Before 10.5 this does nothing, because RocksDB checks that
-// when it opens a store. All other errors are left for the opening to report.
+// when it opens a store. Other errors, unless they may pass, are left for the opening to report.
 void crocksdb_check_table_sizes(const rocksdb_options_t *options, const char *path, char **error);
 
 // Whether opening this table file fails with an error that contains `text`.
