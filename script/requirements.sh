@@ -55,8 +55,8 @@ require_rocksdb() {
         echo "RocksDB is missing: there is no $prefix/include/rocksdb/version.h." >&2
     elif [[ ! $version =~ ^(7\.(8|9|10)|8|9|10)\. ]]; then
         echo "$prefix has RocksDB $version, which is not supported." >&2
-    elif printf '%s\n' 8.1.0 "$version" 8.5.2 | sort --version-sort --check=quiet; then
-        echo "$prefix has RocksDB $version. Versions 8.1.0 to 8.5.2 can lose records in a compaction." >&2
+    elif printf '%s\n' 8.1.0 "$version" 8.6.6 | sort --version-sort --check=quiet; then
+        echo "$prefix has RocksDB $version. Versions 8.1.0 to 8.6.6 may lose records in a compaction." >&2
     elif printf '%s\n' 9.4.0 "$version" 9.7.3 | sort --version-sort --check=quiet; then
         echo "$prefix has RocksDB $version. Versions 9.4.0 to 9.7.3 keep deleted files open, which fills the disk." >&2
     elif [[ ! -f $archive ]]; then

@@ -31,7 +31,7 @@ def check(tmp_path):
     return run
 
 
-@pytest.mark.parametrize("version", ["7.8.3", "7.10.2", "8.5.3", "8.11.4", "9.7.4", "10.10.1"])
+@pytest.mark.parametrize("version", ["7.8.3", "7.10.2", "8.6.7", "8.11.4", "9.7.4", "10.10.1"])
 def test_a_complete_system_needs_no_apt(check, version):
     done = check(rocksdb=version)
     assert done.returncode == 0, done.stderr
@@ -40,7 +40,8 @@ def test_a_complete_system_needs_no_apt(check, version):
 @pytest.mark.parametrize("system, message", [
     ({"rocksdb": "7.7.8"}, "RocksDB 7.7.8, which is not supported"),
     ({"rocksdb": "11.0.4"}, "RocksDB 11.0.4, which is not supported"),
-    ({"rocksdb": "8.1.1"}, "can lose records"),
+    ({"rocksdb": "8.1.1"}, "may lose records"),
+    ({"rocksdb": "8.6.6"}, "may lose records"),
     ({"rocksdb": "9.7.3"}, "fills the disk"),
     ({"rocksdb": None}, "RocksDB is missing"),
     ({"library": "librocksdb.so"}, "not its static library"),

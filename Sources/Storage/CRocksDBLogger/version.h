@@ -13,8 +13,8 @@
 #endif
 
 #define CROCKSDB_VERSION (ROCKSDB_MAJOR * 10000 + ROCKSDB_MINOR * 100 + ROCKSDB_PATCH)
-#if CROCKSDB_VERSION >= 80100 && CROCKSDB_VERSION < 80503
-#error "RocksDB 8.1.0 to 8.5.2 can lose records in a compaction. Set RUSTFS_ROCKSDB_PREFIX to another version (docs/operations/build.md)."
+#if CROCKSDB_VERSION >= 80100 && CROCKSDB_VERSION < 80607
+#error "RocksDB 8.1.0 to 8.6.6 may lose records in a compaction. Set RUSTFS_ROCKSDB_PREFIX to another version (docs/operations/build.md)."
 #elif CROCKSDB_VERSION >= 90400 && CROCKSDB_VERSION < 90704
 #error "RocksDB 9.4.0 to 9.7.3 keep deleted files open. Set RUSTFS_ROCKSDB_PREFIX to another version (docs/operations/build.md)."
 #endif
