@@ -174,6 +174,14 @@ def test_the_soft_limit_of_descriptors_is_raised(single):
     assert resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE) == (1000, 1000)
 
 
+@pytest.mark.parametrize("limit", [12, 16, 20, 24, 28, 32])
+def test_a_start_with_too_few_descriptors_names_the_limit(own_cluster, limit):
+    node = own_cluster(1).node(1)
+    node.command_prefix = ["prlimit", f"--nofile={limit}"]
+    assert node.start().process.wait(PATIENCE) == 1, node.log()
+    assert f"`ulimit -Hn`, which is {limit}," in node.log()
+
+
 def test_a_busy_node_without_descriptors_survives(single):
     single.command_prefix = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
     start(single)

@@ -21,6 +21,32 @@ enum DescriptorLimit {
 
     static var soft: Int { Int(min(current.rlim_cur, 1 << 30)) }
 
+    struct Shortage: Error, CustomStringConvertible {
+        let count: Int
+        let reason: String
+
+        var description: String {
+            "the server needs at least \(count) more file descriptors (\(reason)). Check `ulimit -Hn`, which is \(soft), and fs.file-max."
+        }
+    }
+
+    /// Why `count` more files cannot be opened now; nil: they can.
+    static func shortage(of count: Int) -> Shortage? {
+        var descriptors: [Int32] = []
+        defer { for descriptor in descriptors { close(descriptor) } }
+        for _ in 0..<count {
+            // Not `dup`, which does not count against the limit of the whole system.
+            let descriptor = unsafe open("/", O_RDONLY | O_CLOEXEC)
+            if descriptor >= 0 {
+                descriptors.append(descriptor)
+                continue
+            }
+            let error = FileSystemError(number: errno, operation: "open", path: "/")
+            if error.code == .tooManyOpenFiles { return Shortage(count: count, reason: error.reason) }
+        }
+        return nil
+    }
+
     private static var current: rlimit {
         var limit = rlimit(rlim_cur: 1024, rlim_max: 1024)
         _ = unsafe getrlimit(resource, &limit)

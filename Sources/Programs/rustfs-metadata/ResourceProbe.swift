@@ -23,17 +23,7 @@ struct ResourceProbe: Sendable {
 
     /// What is still lacking; nil: nothing. Other errors are left for the opening to report. Blocks.
     func shortage() -> String? {
-        var descriptors: [Int32] = []
-        defer { for descriptor in descriptors { close(descriptor) } }
-        for _ in 0..<Self.descriptorCount {
-            // Not `dup`, which does not count against the limit of the whole system.
-            let descriptor = unsafe open("/", O_RDONLY | O_CLOEXEC)
-            if descriptor >= 0 {
-                descriptors.append(descriptor)
-            } else if FileSystemError.Code(number: errno) == .tooManyOpenFiles {
-                return "file descriptors"
-            }
-        }
+        guard DescriptorLimit.shortage(of: Self.descriptorCount) == nil else { return "file descriptors" }
         return directories.first { !hasRoom($0) }.map { "\(byteCount) free bytes in \($0)" }
     }
 

@@ -84,7 +84,9 @@ private struct Node: Service {
 
     private func runOnce() async throws {
         let lock = try EngineOpening.lock(engineConfiguration)
-        // Outgoing requests use these loops. NIO creates them at their first use, and traps if it gets no descriptors then.
+        // NIO traps if an event loop does not get its three descriptors. Each core has two loops, and Raft's follow the stores.
+        if let shortage = DescriptorLimit.shortage(of: 6 * System.coreCount + 64) { throw shortage }
+        // Outgoing requests use these loops, which NIO would otherwise create at their first use.
         _ = MultiThreadedEventLoopGroup.singleton
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount)
         try await ending(with: { try? await loops.shutdownGracefully() }) {
