@@ -16,5 +16,17 @@ enum OfflineAudit {
         // These commands run as the server's user, who says nothing about the operator.
         if let name = ProcessInfo.processInfo.environment["SUDO_USER"] { metadata["sudo_user"] = "\(name)" }
         logger.audit("offline command", metadata: metadata)
+        if geteuid() == 0, let user = serverUser(of: directory) {
+            LineWriter.standardError.write(
+                "rustfs-metadata: the new files belong to root. If the server runs as \(user), first run: chown -R \(user) \(directory)"
+            )
+        }
+    }
+
+    /// The directory's owner unless that is root, or else the user that the packages create.
+    private static func serverUser(of directory: String) -> String? {
+        var status = stat()
+        if unsafe stat(directory, &status) == 0, status.st_uid != 0 { return "\(status.st_uid)" }
+        return unsafe getpwnam("rustfs") == nil ? nil : "rustfs"
     }
 }
