@@ -266,7 +266,9 @@ void crocksdb_check_table_sizes(const rocksdb_options_t *options, const char *pa
     // The opening will report a lasting error. After a passing one it could succeed, with the tables unchecked.
     const auto fails = [&](const Status &status) {
         const auto says = [&](int number) { return status.ToString().find(std::strerror(number)) != std::string::npos; };
-        if (says(EMFILE) || says(ENFILE) || says(ENOMEM) || says(EIO)) report(status, error);
+        // RocksDB wraps some I/O errors in a corruption.
+        const bool is_unreadable = status.IsIOError() && !status.IsPathNotFound();
+        if (is_unreadable || says(EMFILE) || says(ENFILE) || says(ENOMEM) || says(EIO)) report(status, error);
         return !status.ok();
     };
     std::vector<std::string> names;

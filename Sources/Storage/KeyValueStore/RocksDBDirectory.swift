@@ -33,7 +33,7 @@ enum RocksDBDirectory {
         for name in try entries(of: path).sorted() {
             let file = path + "/" + name
             if name.hasSuffix(".log") || name.hasPrefix("MANIFEST-") {
-                guard let offset = RocksDBLogFile(path: file)?.offsetOfDamagedLength() else { continue }
+                guard let offset = try RocksDBLogFile(path: file)?.offsetOfDamagedLength() else { continue }
                 throw KeyValueStoreError(.corruption, "\(file) is damaged: the record at offset \(offset) has a bad length")
             }
             if name.hasSuffix(".sst") { try RocksDBTableFile.checkFooter(of: file) }
@@ -64,28 +64,32 @@ enum RocksDBDirectory {
         return Int(clamping: UInt64(status.f_bavail) &* UInt64(status.f_frsize))
     }
 
-    static func size(of path: String) -> Int? {
+    /// - Returns: `nil` when there is no such file.
+    static func size(of path: String) throws(KeyValueStoreError) -> Int? {
         var status = stat()
-        return unsafe stat(path, &status) == 0 ? Int(status.st_size) : nil
+        if unsafe stat(path, &status) == 0 { return Int(status.st_size) }
+        guard errno == ENOENT else { throw failure("examine \(path)") }
+        return nil
     }
 
-    /// - Returns: `nil` when the file does not have these bytes or cannot be read.
-    static func read(_ path: String, at offset: Int, count: Int) -> [UInt8]? {
+    /// - Returns: `nil` when the file is missing or does not have these bytes.
+    /// - Throws: any other error. It may pass, and RocksDB would then open the file unchecked.
+    static func read(_ path: String, at offset: Int, count: Int) throws(KeyValueStoreError) -> [UInt8]? {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
+        if descriptor < 0, errno == ENOENT { return nil }
+        guard descriptor >= 0 else { throw failure("open \(path)") }
         defer { close(descriptor) }
+        var bytes = [UInt8](repeating: 0, count: count)
         var done = 0
-        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
-            while done < count {
-                let part = unsafe pread(
-                    descriptor, buffer.baseAddress.map { unsafe $0 + done }, count - done, off_t(offset + done))
-                if part < 0 && errno == EINTR { continue }
-                if part <= 0 { break }
-                done += part
+        while done < count {
+            let part = unsafe bytes.withUnsafeMutableBytes { buffer in
+                unsafe pread(descriptor, buffer.baseAddress.map { unsafe $0 + done }, count - done, off_t(offset + done))
             }
-            initialized = done
+            if part == 0 { return nil }
+            if part < 0, errno != EINTR { throw failure("read \(path)") }
+            done += max(part, 0)
         }
-        return done == count ? bytes : nil
+        return bytes
     }
 
     /// The names in a directory; empty if there is no such directory. One that cannot be read must not pass for a new store.

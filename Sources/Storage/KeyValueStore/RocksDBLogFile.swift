@@ -18,11 +18,11 @@ struct RocksDBLogFile {
     private let start: Int
     private let lastBlock: [UInt8]
 
-    /// - Returns: `nil` when the file cannot be read, which RocksDB will report better.
-    init?(path: String) {
-        guard let size = RocksDBDirectory.size(of: path), size > 0 else { return nil }
+    /// - Returns: `nil` when the file is missing or empty.
+    init?(path: String) throws(KeyValueStoreError) {
+        guard let size = try RocksDBDirectory.size(of: path), size > 0 else { return nil }
         start = (size - 1) / Self.blockBytes * Self.blockBytes
-        guard let bytes = RocksDBDirectory.read(path, at: start, count: size - start) else { return nil }
+        guard let bytes = try RocksDBDirectory.read(path, at: start, count: size - start) else { return nil }
         lastBlock = bytes
     }
 
@@ -43,10 +43,10 @@ struct RocksDBLogFile {
     /// The offset of the first record in the file that is not what was written; `nil` when there is none, or when only the
     /// end is torn. Reads the whole file: for saying where the damage is once RocksDB has found it.
     static func offsetOfDamage(in path: String) -> Int? {
-        guard let size = RocksDBDirectory.size(of: path) else { return nil }
+        guard let size = try? RocksDBDirectory.size(of: path) else { return nil }
         for start in stride(from: 0, to: size, by: blockBytes) {
             let count = min(blockBytes, size - start)
-            guard let block = RocksDBDirectory.read(path, at: start, count: count) else { return nil }
+            guard let block = try? RocksDBDirectory.read(path, at: start, count: count) else { return nil }
             var offset = 0
             while offset + headerBytes <= count {
                 let length = Int(block[offset + 4]) | Int(block[offset + 5]) << 8

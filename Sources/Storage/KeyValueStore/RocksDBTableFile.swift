@@ -19,8 +19,8 @@ enum RocksDBTableFile {
     /// - Throws: `.corruption`, naming the file.
     static func checkFooter(of path: String) throws(KeyValueStoreError) {
         // A file that is missing, too short or of another kind is RocksDB's to report.
-        guard let size = RocksDBDirectory.size(of: path), size >= footerBytes,
-            let footer = RocksDBDirectory.read(path, at: size - footerBytes, count: footerBytes),
+        guard let size = try RocksDBDirectory.size(of: path), size >= footerBytes,
+            let footer = try RocksDBDirectory.read(path, at: size - footerBytes, count: footerBytes),
             Array(footer.suffix(magic.count)) == magic
         else { return }
         // RocksDB would blame the manifest for these two.
@@ -36,7 +36,7 @@ enum RocksDBTableFile {
             handles.append((offset, length))
         }
         let flagged = handles[0].offset - trailerBytes - 1
-        guard flagged >= 0, let byte = RocksDBDirectory.read(path, at: flagged, count: 1)?.first else { return }
+        guard flagged >= 0, let byte = try RocksDBDirectory.read(path, at: flagged, count: 1)?.first else { return }
         if byte & 0x80 != 0 {
             throw KeyValueStoreError(.corruption, "\(path) is damaged: its properties block at offset \(flagged) is invalid")
         }
