@@ -274,3 +274,11 @@ def test_offline_commands_are_audited(own_server, tmp_path):
         (line,) = audit_lines(done.stderr)
         assert (line["action"], line["by"], line["data_dir"]) == (action, f"uid {os.getuid()}", str(directory))
         assert str(file) in line["target"]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can write into another user's directory")
+def test_root_is_told_to_hand_the_files_back(own_server, tmp_path):
+    assert own_server.start().stop() == 0
+    os.chown(own_server.data, 12345, -1)
+    done = backups.run("snapshot", "create", "--path", tmp_path / "offline.snap", "--data-dir", own_server.data)
+    assert done.returncode == 0 and f"chown -R 12345 {own_server.data}" in done.stderr
