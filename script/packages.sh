@@ -123,7 +123,7 @@ build_server() {
     if [[ -e .build/release/rustfs-metadata ]]; then
         [[ ${RUSTFS_BUILT-} == 1 ]] || echo 'Building what has changed in the server ...' >&2
     else
-        echo "Building the server. The first build takes 15 to 25 minutes on two cores, and this machine has $(nproc)." >&2
+        echo "Building the server. The first build takes 15 to 30 minutes on two cores, and this machine has $(nproc)." >&2
         echo 'If you interrupt it, the next run continues where it stopped.' >&2
     fi
     if [[ ${RUSTFS_BOLT-} == 1 ]]; then
