@@ -19,6 +19,8 @@ let package = Package(
         .target(name: "CInputTime"),
         .target(name: "BodyCore"),
         .target(name: "Engines"),
+        .target(name: "Logging"),
+        .target(name: "SavedFiles"),
         .target(name: "Checksum", dependencies: ["CChecksum"]),
         .target(name: "Fairness", dependencies: ["RequestLog", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "FileAccess"),
@@ -92,13 +94,14 @@ let package = Package(
         .executableTarget(
             name: "fuzz-node-file",
             dependencies: [
-                "FileAccess", "FileAccessTestKit", "KeyValueStore", "MetadataState", "PromotionCore", "Raft", "ReplicaCore",
+                "BodyIdentity", "Checksum", "FileAccess", "FileAccessTestKit", "KeyValueStore", "Logging", "MetadataState",
+                "ObjectDataStore", "PromotionCore", "Raft", "ReplicaCore", .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .executableTarget(
             name: "fuzz-text",
             dependencies: [
                 "Addresses", "Authorization", "Checksum", "Crypto", "IAM", "MetadataState", "ReplicaCore",
-                "S3API", "TextFormats",
+                "S3API", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
             ]),
         .executableTarget(name: "fuzz-command", dependencies: ["Raft", "ReplicaCore"]),
         .executableTarget(name: "fuzz-replication-record", dependencies: ["ReplicaCore"]),
@@ -128,7 +131,7 @@ let package = Package(
         .executableTarget(
             name: "fuzz-migration-source",
             dependencies: [
-                "Authorization", "CInflate", "Checksum", "Crypto", "MetadataState", "S3API", "S3Requests",
+                "Authorization", "CInflate", "Checksum", "Crypto", "MetadataState", "S3API", "S3Requests", "SavedFiles",
                 "SharedOperations", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),

@@ -1,6 +1,7 @@
 import MetadataState
 import NIOHTTP1
 import S3Requests
+import SavedFiles
 import SharedOperations
 import TextFormats
 
@@ -23,6 +24,7 @@ public func fuzzMigrationSource(_ data: UnsafePointer<UInt8>, _ count: Int) -> C
     if let document = try? XMLReader.read(Array(rest)) { checkListings(document) }
     checkSettings(Array(rest))
     checkExport(Array(rest))
+    checkUnpackedExport(Array(rest))
     return 0
 }
 
@@ -40,6 +42,17 @@ private func checkExport(_ body: [UInt8]) {
         guard let content = try? archive.content(of: entry, byteCountMax: byteCountMax) else { continue }
         precondition(content.count <= byteCountMax, "an entry is bounded")
     }
+    SavedFile.setContents(["export.zip": body])
+    _ = try? MinIOExport("export.zip").entries(of: "users")
+}
+
+/// Each line is one file, because a zip's checksums would keep mutations away from the JSON.
+private func checkUnpackedExport(_ body: [UInt8]) {
+    let names = ["user_mappings", "group_mappings", "users", "groups", "policies", "stsuser_mappings", "svcaccts"]
+    let lines = body.split(separator: UInt8(ascii: "\n")).map { Array($0) }
+    guard lines.count >= names.count else { return }
+    SavedFile.setContents(Dictionary(uniqueKeysWithValues: zip(names.map { "./\($0).json" }, lines)))
+    _ = try? Identities(minIOExport: ".", log: MigrationLog { _ in })
 }
 
 private func checkHead(_ headers: HTTPHeaders) {

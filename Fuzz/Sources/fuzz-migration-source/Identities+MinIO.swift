@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/Migration/Copy/Identities+MinIO.swift

@@ -1,0 +1,1 @@
+../../../Sources/Engine/RustFSMetadata/Joining/JoinRecord.swift
