@@ -1,1 +1,1 @@
-"""Sends mutated requests and files to the real server: see `script/fuzz --help`."""
+"""Sends mutated requests, files and answers to the real server: see `script/fuzz --help`."""

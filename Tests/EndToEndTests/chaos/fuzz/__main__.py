@@ -13,16 +13,14 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from support.cluster import Cluster
 from support.keyring import encryption_section
-from support.server import USERS
 
-from chaos.neighbours.nodes import ports
-from chaos.neighbours.tenant import Failed, Tenant
+from chaos.neighbours.tenant import Failed
 
-from . import file_targets, grpc_targets, http_targets
-from .case import ACCEPTED, HANG_SECONDS, Case, Finding
+from . import answer_targets, file_targets, grpc_targets, http_targets
+from .case import ACCEPTED, Case, Finding
 from .mutator import Mutator
+from .node import check_alive, running_node
 
 REQUESTS = {
     "s3": http_targets.s3,
@@ -33,6 +31,7 @@ REQUESTS = {
     "console": http_targets.console,
 }
 FILES = {"configuration": file_targets.configuration, "keyring": file_targets.keyring, "pem": file_targets.pem}
+ANSWERS = {"vault": answer_targets.vault, "join": answer_targets.join}
 # Accepted requests use up the objects and uploads that the seeds name, so each round has new buckets.
 ROUND_INPUTS = 500
 
@@ -42,22 +41,19 @@ def cases(target: str, m: Mutator, directory: pathlib.Path) -> Iterator[Iterator
     if target in FILES:
         yield FILES[target](m, directory)
         return
-    with contextlib.closing(Cluster(directory, count=1, extra=encryption_section(directory / "keyring"))) as cluster:
-        cluster.start()
-        node = cluster.nodes[0]
-        root = Tenant(USERS["root"][0], ports(node), HANG_SECONDS)
-        root.secret_key = USERS["root"][1]
+    if target in ANSWERS:
+        with ANSWERS[target](m, directory) as inputs:
+            yield inputs
+        return
+    with running_node(directory, encryption_section(directory / "keyring")) as (node, root):
 
         def rounds() -> Iterator[Case]:
             for number in itertools.count():
                 for case in itertools.islice(REQUESTS[target](m, root, f"fuzz-{number}"), ROUND_INPUTS):
                     yield case
-                    if node.admin("/health/live", HANG_SECONDS)[0] != 200:
-                        raise Finding(f"the node no longer answers:\n{node.log()[-2000:]}")
+                    check_alive(node)
 
         yield rounds()
-        if code := node.stop():
-            raise Finding(f"the node exited with {code}")
 
 
 def passes(target: str, seed: int, seconds: float) -> bool:
@@ -74,7 +70,7 @@ def passes(target: str, seed: int, seconds: float) -> bool:
                 outcomes[case.run()] += 1
         if outcomes.total() >= 500 and outcomes[ACCEPTED] < outcomes.total() / 200:
             raise Finding(f"almost all inputs were refused, so the seeds or credentials may no longer be valid: {dict(outcomes)}")
-    except (Finding, Failed, OSError, http.client.HTTPException, subprocess.TimeoutExpired) as error:
+    except (Finding, Failed, AssertionError, OSError, http.client.HTTPException, subprocess.TimeoutExpired) as error:
         (directory / "input").write_bytes(last)
         print(f"{target}: FAILED after {outcomes.total()} inputs. {type(error).__name__}: {error}")
         print(f"The last input is {directory}/input. Repeat the run: script/fuzz server --seed {seed} --seconds {seconds:g} {target}")
@@ -85,7 +81,7 @@ def passes(target: str, seed: int, seconds: float) -> bool:
 
 
 def main() -> int:
-    targets = [*REQUESTS, *FILES]
+    targets = [*REQUESTS, *FILES, *ANSWERS]
     parser = argparse.ArgumentParser(prog="script/fuzz server")
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--seed", type=int, default=1)
