@@ -266,8 +266,8 @@ void crocksdb_check_table_sizes(const rocksdb_options_t *options, const char *pa
     // The opening will report a lasting error. After a passing one it could succeed, with the tables unchecked.
     const auto fails = [&](const Status &status) {
         const auto says = [&](int number) { return status.ToString().find(std::strerror(number)) != std::string::npos; };
-        // RocksDB wraps some I/O errors in a corruption.
-        const bool is_unreadable = status.IsIOError() && !status.IsPathNotFound();
+        // RocksDB reports a denied access as "not found", and wraps some I/O errors in a corruption.
+        const bool is_unreadable = status.IsPathNotFound() || status.IsNotFound() ? !options->rep.create_if_missing : status.IsIOError();
         if (is_unreadable || says(EMFILE) || says(ENFILE) || says(ENOMEM) || says(EIO)) report(status, error);
         return !status.ok();
     };

@@ -47,11 +47,13 @@ import Synchronization
         onClosed: (@Sendable () -> Void)?
     ) throws(KeyValueStoreError) {
         try Self.check(families, path: path)
-        if !options.isInMemory { try RocksDBDirectory.check(path) }
+        let hasStore = options.isInMemory ? false : try RocksDBDirectory.check(path)
         let isNew = !options.isInMemory && !RocksDBDirectory.exists(at: path)
         if isNew, access == .all { RocksDBDirectory.make(path) }
         let all = [ColumnFamily(index: 0, name: Self.defaultFamilyName)] + families
         let native = RocksDBNativeOptions(options, families: all, access: access)
+        // RocksDB takes CURRENT for missing if access to it is denied even once, and would replace the store with an empty one.
+        unsafe rocksdb_options_set_create_if_missing(native.database, hasStore ? 0 : 1)
         var handles = unsafe [OpaquePointer?](repeating: nil, count: all.count)
         let handle = try unsafe Self.open(path: path, families: all, native: native, access: access, handles: &handles)
         let opened = unsafe handles.compactMap { unsafe $0 }

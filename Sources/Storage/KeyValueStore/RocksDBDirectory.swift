@@ -14,11 +14,10 @@ enum RocksDBDirectory {
 
     /// RocksDB takes a directory without the file CURRENT for a new one and would bury the store that is there.
     /// - Throws: `.corruption` when data files are there without CURRENT.
-    static func refuseOrphanedFiles(at path: String) throws(KeyValueStoreError) {
-        let names = try entries(of: path)
+    private static func refuseOrphanedFiles(among names: [String], at path: String) throws(KeyValueStoreError) {
         guard !names.contains("CURRENT") else { return }
         // A crash while the store is first created leaves no more than these two.
-        let orphan = names.sorted().first { name in
+        let orphan = names.first { name in
             name.hasSuffix(".sst") || name.hasSuffix(".blob") || name.hasSuffix(".log")
                 || (name.hasPrefix("MANIFEST-") && name != "MANIFEST-000001")
         }
@@ -27,10 +26,12 @@ enum RocksDBDirectory {
     }
 
     /// Refuses what RocksDB would open with records missing or die of.
+    /// - Returns: whether there is a store.
     /// - Throws: `.corruption`, naming the file.
-    static func check(_ path: String) throws(KeyValueStoreError) {
-        try refuseOrphanedFiles(at: path)
-        for name in try entries(of: path).sorted() {
+    static func check(_ path: String) throws(KeyValueStoreError) -> Bool {
+        let names = try entries(of: path).sorted()
+        try refuseOrphanedFiles(among: names, at: path)
+        for name in names {
             let file = path + "/" + name
             if name.hasSuffix(".log") || name.hasPrefix("MANIFEST-") {
                 guard let offset = try RocksDBLogFile(path: file)?.offsetOfDamagedLength() else { continue }
@@ -38,6 +39,7 @@ enum RocksDBDirectory {
             }
             if name.hasSuffix(".sst") { try RocksDBTableFile.checkFooter(of: file) }
         }
+        return names.contains("CURRENT")
     }
 
     /// Where the damage is that a message of RocksDB reports without naming a file.

@@ -64,7 +64,6 @@ import Glibc
     }
 
     private static func configureDatabase(_ native: OpaquePointer, _ options: RocksDBOptions) {
-        unsafe rocksdb_options_set_create_if_missing(native, 1)
         unsafe rocksdb_options_set_create_missing_column_families(native, 1)
         unsafe rocksdb_options_set_paranoid_checks(native, 1)
         // A torn last record is what a crash leaves and was never acknowledged. Anything else in the log must not be
