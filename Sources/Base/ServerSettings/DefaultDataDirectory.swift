@@ -83,10 +83,12 @@ package enum DefaultDataDirectory {
         return names.allSatisfy { $0 == "lost+found" }
     }
 
-    /// Nil if there is nothing at the path.
+    /// Nil if there is nothing at the path that this process could use. 0 if an error leaves that open.
     private static func device(of path: String) -> UInt64? {
         var status = stat()
-        guard unsafe stat(path, &status) == 0 else { return nil }
-        return UInt64(status.st_dev)
+        // One wrong answer must not start a new node.
+        for _ in 0..<2 where unsafe stat(path, &status) == 0 { return UInt64(status.st_dev) }
+        let number = errno
+        return [ENOENT, ENOTDIR, EACCES, ENAMETOOLONG].contains(number) ? nil : 0
     }
 }
