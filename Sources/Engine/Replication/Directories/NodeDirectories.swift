@@ -1,4 +1,5 @@
 package import FileAccess
+import Glibc
 import KeyValueStore
 package import MetadataState
 import ObjectDataStore
@@ -112,7 +113,7 @@ package struct NodeDirectories: Sendable {
             directories: try zip(DirectoryPart.allCases, paths).map { try look(at: $0, $1) }, identity: try identityFile.load())
         let keyValue = survey[.keyValue]
         if keyValue.wasOpened, keyValue.finding == .absent, survey.identity == nil {
-            survey.store = lookIntoStore(keyValue.path)
+            survey.store = try lookIntoStore(keyValue.path)
         }
         return survey
     }
@@ -147,15 +148,14 @@ package struct NodeDirectories: Sendable {
         return directory
     }
 
-    /// - Returns: nil if it cannot be read. The engine will say why.
-    private func lookIntoStore(_ path: String) -> DirectorySurvey.Store? {
-        if (try? fileSystem.exists("\(path)/\(StorePointer.fileName)")) == true {
-            return DirectorySurvey.Store(isOfCluster: true)
-        }
-        guard let store = try? RocksDBStore(reading: path, families: KeySchema.families) else { return nil }
-        defer { store.close() }
-        let snapshot = store.makeSnapshot()
+    /// - Returns: nil if it is damaged. The engine will say how.
+    /// - Throws: an error that may pass, because the engine would then open the store unchecked.
+    private func lookIntoStore(_ path: String) throws -> DirectorySurvey.Store? {
+        if try fileSystem.exists("\(path)/\(StorePointer.fileName)") { return DirectorySurvey.Store(isOfCluster: true) }
         do {
+            let store = try RocksDBStore(reading: path, families: KeySchema.families)
+            defer { store.close() }
+            let snapshot = store.makeSnapshot()
             let machine = try ReplicatedStateMachine(loading: snapshot)
             let reader = MetadataReader(snapshot, tier: .all)
             var page = try reader.localBodies(after: nil, recordCountMax: 1)
@@ -163,6 +163,12 @@ package struct NodeDirectories: Sendable {
             return DirectorySurvey.Store(
                 isEmpty: machine.applied.index == 0, refersToBodies: !page.bodies.isEmpty,
                 isOfCluster: machine.state.cluster != nil)
-        } catch { return nil }
+        } catch {
+            // RocksDB gives these various codes.
+            for number in [EIO, EACCES, EPERM, EMFILE, ENFILE, ENOMEM, ESTALE, ETIMEDOUT, ENOTCONN] {
+                if "\(error)".contains(unsafe String(cString: strerror(number))) { throw error }
+            }
+            return nil
+        }
     }
 }
