@@ -38,24 +38,24 @@ package struct FormerMember: Sendable {
     }
 
     /// The site that its cluster has on record for it. - Returns: nil if none was named, or if the state cannot be read.
-    package func recordedSite() -> String? {
+    package func recordedSite() throws -> String? {
         guard !hasJustMoved else { return nil }
-        let site = try? withWholeState { $0.machine.topology.profile(of: configuration.nodeID).site }
+        let site = try unlessDamaged { $0.machine.topology.profile(of: configuration.nodeID).site }
         return site == MemberProfile.defaultSite ? nil : site
     }
 
     /// What the node knows of its cluster. If its state cannot be read, the fence still has the epoch.
-    package func rejoiner() -> Rejoiner {
+    package func rejoiner() throws -> Rejoiner {
         var rejoiner = Rejoiner(cluster: cluster, epoch: .zero, fence: contents.fence)
         rejoiner.abandoned = contents.ignored
         if case .following(let departure) = contents.standing, departure.end != nil {
             // It may never have got its founder's state.
             (rejoiner.ancestors, rejoiner.isTentative) = ([departure.succession.predecessor], true)
         }
-        _ = try? withWholeState { state in
+        _ = try unlessDamaged { state in
             let topology = state.machine.topology
             (rejoiner.epoch, rejoiner.ancestors) = (topology.epoch, topology.predecessors.map(\.cluster))
-            rejoiner.abandoned += topology.abandoned
+            rejoiner.abandoned = contents.ignored + topology.abandoned
             rejoiner.isTentative = topology.isTentative(state.genesis)
             rejoiner.lastRevision = try MetadataReader(state.store.makeSnapshot(), tier: .all).coordination()?.lastRevision ?? 0
         }
@@ -113,6 +113,16 @@ package struct FormerMember: Sendable {
         guard let state = try FormerState.open(configuration, of: contents.identity) else { return nil }
         defer { state.close() }
         return try body(state)
+    }
+
+    /// A node with a damaged state may rejoin, but a shortage or an error that passes is no sign of damage.
+    private func unlessDamaged<Value>(_ body: (FormerState) throws -> Value) throws -> Value? {
+        for _ in 0..<3 {
+            do { return try withWholeState(body) } catch {
+                if error is FileSystemError || StopRemedy(failure: "\(error)") == .reopening { throw error }
+            }
+        }
+        return nil
     }
 
     /// Sets the metadata aside, and makes the directories those of a member of the successor that has no state yet.

@@ -42,7 +42,7 @@ package struct Rejoining: Sendable {
             return joined
         }
         let members = record.members.map { RaftNodeConfiguration.Node(id: NodeID($0.id), address: $0.address) }
-        let rejoiner = try await threads.runIfActive { former.rejoiner() }
+        let rejoiner = try await threads.runIfActive { try former.rejoiner() }
         let (target, succession) = try await former.concede(to: record.cluster, members: members, as: rejoiner)
         return try await threads.runIfActive {
             var done = joined
@@ -76,7 +76,7 @@ package struct Rejoining: Sendable {
         if found.contents.isMoving { try found.finishMove() }
         let former = try FormerMember(settings)
         // The server may have had its site from the command line. Another site's token must not move the node there.
-        cluster.site = configured.site ?? former.recordedSite() ?? cluster.site
+        cluster.site = try configured.site ?? former.recordedSite() ?? cluster.site
         return (lock, cluster, former)
     }
 }
