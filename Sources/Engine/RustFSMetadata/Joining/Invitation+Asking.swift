@@ -59,7 +59,8 @@ extension ClusterConfiguration.Invitation {
         let ids = Set(answer.members.map(\.id))
         guard let clusterID = UInt64(answer.clusterId), let role = MemberRole(name: answer.role), answer.id > 0,
             MemberProfile.isValid(name: answer.site), ids.count == answer.members.count, !ids.contains(0),
-            ids.contains(where: { $0 != answer.id })
+            ids.contains(where: { $0 != answer.id }),
+            answer.members.allSatisfy({ $0.id == answer.id || (try? NetworkAddress(ofPeer: $0.address)) != nil })
         else { throw JoinFailure("its answer is not valid") }
         return JoinRecord(
             stage: .admitted, incarnation: incarnation.rawValue, id: answer.id, clusterID: clusterID,
