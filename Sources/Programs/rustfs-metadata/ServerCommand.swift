@@ -13,7 +13,7 @@ struct ServerCommand: AsyncParsableCommand {
     )
 }
 
-/// Exit codes after sysexits.h; `docs/configuration.md` lists them. Usage errors (64) are swift-argument-parser's own.
+/// Exit codes after sysexits.h; each command's help lists them. Usage errors (64) are swift-argument-parser's own.
 extension ExitCode {
     /// The configuration cannot be used: EX_CONFIG.
     static let badConfiguration = ExitCode(78)

@@ -1,7 +1,7 @@
 /// What time it is, as far as an engine can tell: `CoordinatedEngine.time`. All values are milliseconds UTC.
 ///
 /// Show and compare `now`. Before something is deleted or unlocked because a date has passed, ask `earliest`. None of the values is
-/// monotonic, so measure durations with a monotonic clock. docs/consistency.md has the guarantees.
+/// monotonic, so measure durations with a monotonic clock. docs/internals/clocks.md has the guarantees.
 package struct TimeBounds: Hashable, Sendable {
     /// A clock that is no further from the majority's is taken as it is, so that a healthy cluster corrects nothing.
     package static var toleranceMilliseconds: UInt64 { 250 }
