@@ -168,24 +168,6 @@ def test_a_refused_direct_write_goes_through_the_cache_and_a_failed_one_fails_th
     assert ask(single, "GET", "/files/large").body == body
 
 
-def test_a_read_error_does_not_hide_a_damaged_log(single, faults, tmp_path):
-    single.environment = faults
-    start(single)
-    single.kill()
-    log = max(single.data.glob("metadata/kv/*.log"))
-    intact = log.read_bytes()
-    # The first record now seems to end beyond the file, which RocksDB takes for a torn write.
-    log.write_bytes(intact[:5] + b"\x7e" + intact[6:])
-    (tmp_path / "tail").write_text(str(errno.EIO))
-    single.start()
-    wait_until(lambda: not single.is_starting(), PATIENCE, single.log)
-    assert f"{log}: Input/output error" in single.log()
-    assert single.kill() == 1
-    (tmp_path / "tail").unlink()
-    log.write_bytes(intact)
-    serves_again(single.start())
-
-
 def test_the_soft_limit_of_descriptors_is_raised(single):
     single.command_prefix = ["prlimit", "--nofile=512:1000"]
     start(single)

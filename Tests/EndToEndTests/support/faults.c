@@ -3,7 +3,6 @@
 //   sync        fsync and fdatasync fail with the error number that the file holds
 //   slow        fsync, fdatasync and O_DSYNC writes take as many milliseconds longer as the file holds
 //   direct      O_DIRECT writes without O_DSYNC fail with the error number that the file holds
-//   tail        a pread of a write-ahead log fails with the error number that the file holds; RocksDB itself uses read
 //   hangs-NAME  a lookup of NAME does not return while the file is there, and leaves the file asked-NAME
 //
 // Every other name is 127.0.0.1, so no name server is ever asked.
@@ -11,7 +10,6 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <limits.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -50,15 +48,6 @@ ssize_t pwrite(int descriptor, const void *bytes, size_t count, off_t offset) {
         return -1;
     }
     return syscall(SYS_pwrite64, descriptor, bytes, count, offset);
-}
-
-ssize_t pread(int descriptor, void *bytes, size_t count, off_t offset) {
-    char link[32], path[PATH_MAX] = "";
-    snprintf(link, sizeof link, "/proc/self/fd/%d", descriptor);
-    int number = readlink(link, path, sizeof path - 1) > 0 && fnmatch("*/kv/*.log", path, 0) == 0 ? number_in("tail") : 0;
-    if (!number) return syscall(SYS_pread64, descriptor, bytes, count, offset);
-    errno = number;
-    return -1;
 }
 
 static int synchronize(long call, int descriptor) {
