@@ -70,15 +70,22 @@ def test_a_denied_access_does_not_replace_the_store(own_cluster, failing, engine
         assert is_whole(node)
 
 
-def test_a_read_error_does_not_hide_a_damaged_log(own_cluster, failing):
+@pytest.mark.parametrize("calls, error", [("* */kv/*.log", errno.EIO), ("* */kv/*.log", errno.ENOENT), ("opendir */kv", errno.ENOENT)])
+def test_an_error_does_not_hide_a_damaged_log(own_cluster, failing, calls, error):
     node = fill(make(own_cluster))
     log = max(node.data.glob("metadata/kv/*.log"))
     intact = log.read_bytes()
     # The first record now seems to end beyond the file, which RocksDB takes for a torn write.
     log.write_bytes(intact[:5] + b"\x7e" + intact[6:])
-    assert all(starts(node, failing, "pread */kv/*.log", errno.EIO))
+    assert all(starts(node, failing, calls, error))
     log.write_bytes(intact)
     assert is_whole(node)
+
+
+def test_one_answer_does_not_hide_a_marker(own_cluster, failing):
+    node = fill(make(own_cluster))
+    (node.data / "RESTORING").touch()
+    assert all(starts(node, failing, "stat */RESTORING", errno.ENOENT))
 
 
 @pytest.mark.parametrize("error", [errno.EIO, errno.EACCES])

@@ -65,7 +65,8 @@ package struct POSIXFileSystem: FileSystem {
     }
 
     package func list(_ path: String) throws(FileSystemError) -> [String] {
-        guard let directory = unsafe opendir(path) else {
+        // Twice, as in `retried`.
+        guard let directory = unsafe opendir(path) ?? opendir(path) else {
             throw FileSystemError(number: errno, operation: "opendir", path: path)
         }
         defer { unsafe closedir(directory) }
@@ -126,9 +127,15 @@ extension OpenMode {
 
 /// Calls until no signal interrupts it.
 func retried(_ operation: String, _ path: String, _ call: () -> Int32) throws(FileSystemError) -> Int32 {
+    var wasMissing = false
     while true {
         let result = call()
         if result >= 0 { return result }
+        // A missing file switches guards off, so one answer is not enough.
+        if errno == ENOENT, !wasMissing {
+            wasMissing = true
+            continue
+        }
         if errno != EINTR { throw FileSystemError(number: errno, operation: operation, path: path) }
     }
 }

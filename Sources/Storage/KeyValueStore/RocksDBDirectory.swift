@@ -69,7 +69,7 @@ enum RocksDBDirectory {
     /// - Returns: `nil` when there is no such file.
     static func size(of path: String) throws(KeyValueStoreError) -> Int? {
         var status = stat()
-        if unsafe stat(path, &status) == 0 { return Int(status.st_size) }
+        for _ in 0..<2 where unsafe stat(path, &status) == 0 { return Int(status.st_size) }
         guard errno == ENOENT else { throw failure("examine \(path)") }
         return nil
     }
@@ -77,7 +77,8 @@ enum RocksDBDirectory {
     /// - Returns: `nil` when the file is missing or does not have these bytes.
     /// - Throws: any other error. It may pass, and RocksDB would then open the file unchecked.
     static func read(_ path: String, at offset: Int, count: Int) throws(KeyValueStoreError) -> [UInt8]? {
-        let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
+        var descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
+        if descriptor < 0 { descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC) }
         if descriptor < 0, errno == ENOENT { return nil }
         guard descriptor >= 0 else { throw failure("open \(path)") }
         defer { close(descriptor) }
@@ -96,7 +97,8 @@ enum RocksDBDirectory {
 
     /// The names in a directory; empty if there is no such directory. One that cannot be read must not pass for a new store.
     static func entries(of path: String) throws(KeyValueStoreError) -> [String] {
-        guard let directory = unsafe opendir(path) else {
+        // What is missing goes unchecked, so one answer is not enough. `size` and `read` also ask twice.
+        guard let directory = unsafe opendir(path) ?? opendir(path) else {
             if errno == ENOENT || errno == ENOTDIR { return [] }
             throw failure("list \(path)")
         }
