@@ -18,8 +18,8 @@ enum OfflineAudit {
         logger.audit("offline command", metadata: metadata)
         if geteuid() == 0, let user = serverUser(of: directory) {
             LineWriter.standardError.write(
-                "rustfs-metadata: the new files belong to root. If the server runs as \(user), first run: chown -R \(user) \(directory)"
-            )
+                "rustfs-metadata: the new files belong to root. If the server runs as user \(user), first run "
+                    + "`chown -R \(user) \(directory)`, and do the same for any of its stores that lie elsewhere.")
         }
     }
 

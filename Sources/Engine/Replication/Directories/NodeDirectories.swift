@@ -164,7 +164,9 @@ package struct NodeDirectories: Sendable {
                 isEmpty: machine.applied.index == 0, refersToBodies: !page.bodies.isEmpty,
                 isOfCluster: machine.state.cluster != nil)
         } catch {
-            // RocksDB gives these various codes.
+            // This is what RocksDB makes of a denied listing.
+            if "\(error)".contains("NotFound:") || "\(error)".contains("wal_dir not found") { throw error }
+            // It gives these various codes.
             for number in [EIO, EACCES, EPERM, EMFILE, ENFILE, ENOMEM, ESTALE, ETIMEDOUT, ENOTCONN] {
                 if "\(error)".contains(unsafe String(cString: strerror(number))) { throw error }
             }

@@ -115,11 +115,12 @@ package struct FormerMember: Sendable {
         return try body(state)
     }
 
-    /// A node with a damaged state may rejoin, but a shortage or an error that passes is no sign of damage.
+    /// A node with a damaged state may rejoin, but a shortage, a denied access or a passing error is no sign of damage.
     private func unlessDamaged<Value>(_ body: (FormerState) throws -> Value) throws -> Value? {
         for _ in 0..<3 {
             do { return try withWholeState(body) } catch {
                 if error is FileSystemError || StopRemedy(failure: "\(error)") == .reopening { throw error }
+                if "\(error)".contains("Permission denied") { throw error }
             }
         }
         return nil
