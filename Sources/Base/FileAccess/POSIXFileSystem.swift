@@ -131,8 +131,8 @@ func retried(_ operation: String, _ path: String, _ call: () -> Int32) throws(Fi
     while true {
         let result = call()
         if result >= 0 { return result }
-        // A missing file switches guards off, so one answer is not enough.
-        if errno == ENOENT, !wasMissing {
+        // A missing file switches guards off, so one answer is not enough. Other calls, above all a sync, must not be repeated.
+        if errno == ENOENT, !wasMissing, operation == "open" || operation == "stat" {
             wasMissing = true
             continue
         }
