@@ -36,9 +36,9 @@ def make(own_cluster, engine="local"):
     return node
 
 
-def fill(node):
+def fill(node, padding=b""):
     restart(node)
-    for path, body in {"/files": b"", **OBJECTS}.items():
+    for path, body in {"/files": b"", "/files/padding": padding, **OBJECTS}.items():
         assert put(node, path, body).status == 200
     node.kill()
     return node
@@ -79,6 +79,18 @@ def test_an_error_does_not_hide_a_damaged_log(own_cluster, failing, calls, error
     log.write_bytes(intact[:5] + b"\x7e" + intact[6:])
     assert all(starts(node, failing, calls, error))
     log.write_bytes(intact)
+    assert is_whole(node)
+
+
+@pytest.mark.parametrize("name, offset", [("*.log", 0), ("*.log", 32768), ("MANIFEST-*", 0)])
+def test_a_flipped_bit_in_the_type_of_a_record_is_refused(own_cluster, name, offset):
+    # The log then has three blocks.
+    node = fill(make(own_cluster), padding=bytes(80_000))
+    file = max(node.data.glob(f"metadata/kv/{name}"))
+    intact = file.read_bytes()
+    file.write_bytes(intact[:offset + 6] + bytes([intact[offset + 6] ^ 4]) + intact[offset + 7:])
+    assert is_refused(node) and f"{file} is damaged: the record at offset {offset}" in node.log()
+    file.write_bytes(intact)
     assert is_whole(node)
 
 

@@ -22,8 +22,23 @@ struct RocksDBLogFile {
     init?(path: String) throws(KeyValueStoreError) {
         guard let size = try RocksDBDirectory.size(of: path), size > 0 else { return nil }
         start = (size - 1) / Self.blockBytes * Self.blockBytes
-        guard let bytes = try RocksDBDirectory.read(path, at: start, count: size - start) else { return nil }
-        lastBlock = bytes
+        var block: [UInt8] = []
+        for first in stride(from: 0, to: size, by: Self.blockBytes) {
+            let count = min(Self.blockBytes, size - first)
+            guard let bytes = try RocksDBDirectory.read(path, at: first, count: count) else { return nil }
+            block = bytes
+            var offset = 0
+            while offset + Self.headerBytes <= count, block[offset + 6] != 0 {
+                // These are the types of a recycled log, which we never write. RocksDB would take such a record for a leftover
+                // without verifying its checksum, and stop reading.
+                if [5, 6, 7, 8, 11, 131].contains(block[offset + 6]) {
+                    let problem = "the record at offset \(first + offset) has a bad type"
+                    throw KeyValueStoreError(.corruption, "\(path) is damaged: \(problem)")
+                }
+                offset += Self.headerBytes + (Int(block[offset + 4]) | Int(block[offset + 5]) << 8)
+            }
+        }
+        lastBlock = block
     }
 
     /// The offset in the file of a record that reaches beyond its end and is damaged, not torn.
