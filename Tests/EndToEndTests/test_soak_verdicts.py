@@ -1,6 +1,9 @@
-"""The soak's verdict on resources, with made-up samples of two hours."""
+"""The soak's verdicts, with made-up samples and clocks."""
+
+import types
 
 import pytest
+from chaos.soak import clock
 from chaos.soak.resources import SLACK, judge
 
 USUAL = {"memory MiB": 80, "descriptors": 70, "threads": 40, "disk MiB": 300, "stored MiB": 50}
@@ -21,3 +24,10 @@ def test_only_lasting_growth_fails(kind, shape):
 
 def test_samples_that_stop_do_not_count_as_level():
     assert judge([(minute, 80) for minute in range(90)], 0, 120, 8) == (False, "too few samples")
+
+
+def test_the_model_follows_the_wall_clock_only_forwards(monkeypatch):
+    times = types.SimpleNamespace(time=iter([1000, 1036, 900]).__next__, monotonic=iter([5, 6, 7]).__next__)
+    monkeypatch.setattr(clock, "time", times)
+    now = clock.Clock()
+    assert [now(), now(), now()] == [1000, 1036, 1037]

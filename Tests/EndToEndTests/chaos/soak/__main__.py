@@ -25,6 +25,7 @@ from chaos import stores
 from chaos.checkpoints import FAILED_CHECK
 from chaos.soak import clients
 from chaos.soak.backups import Backups
+from chaos.soak.clock import now
 from chaos.soak.deployment import STORE, Deployment
 from chaos.soak.faults import OF_NODES, OF_SURROUNDINGS, Faults
 from chaos.soak.journal import PATIENCE_SECONDS, Journal, insist, wait_for
@@ -133,9 +134,9 @@ class Run:
             self.journal.attempt(step)
 
     def check_node(self, node):
-        start = time.monotonic()
+        start = now()
         with contextlib.closing(Session(self, f"final/{node.number}", [node])) as session:
-            problems = self.model.differences(session.state(clients.BUCKETS), start, time.monotonic())
+            problems = self.model.differences(session.state(clients.BUCKETS), start, now())
         assert not problems, f"node {node.number} differs from the model in {len(problems)} places: {problems[:5]}"
         assert not (lines := FAILED_CHECK.findall(node.log())), f"a backup of node {node.number} has failed its checks: {lines[0]}"
         wait_for(lambda: (status := node.status()) and not status["bodies"]["missing"], f"node {node.number} has all bodies")

@@ -11,6 +11,7 @@ from support.sites import ADMIN_BINARY
 
 from chaos import counter
 from chaos.soak.clients import BUCKETS, SHORT_LEASES
+from chaos.soak.clock import now
 from chaos.soak.journal import PATIENCE_SECONDS, Unanswered, insist
 from chaos.soak.session import Session
 
@@ -36,12 +37,12 @@ class Backups:
         self.attempts += 1
         directory = self.cluster.directory / f"backup-{self.attempts}"
         directory.mkdir()
-        start, least = time.monotonic(), self.run.counter.bounds()[0]
+        start, least = now(), self.run.counter.bounds()[0]
         job = execute(
             ADMIN_BINARY, "metadata", "snapshot", "create", "--self-contained", "--to", f"{directory}/",
             RUSTFS_ADMIN_ENDPOINT=",".join(node.admin_url for node in self.dice.sample(self.cluster.nodes, 3)),
             RUSTFS_ADMIN_TOKEN=self.cluster.admin["token"].strip('"'), RUSTFS_ADMIN_CA_CERT=str(self.cluster.authority.file))
-        period, counts = (start, time.monotonic()), range(least, self.run.counter.bounds()[1] + 1)
+        period, counts = (start, now()), range(least, self.run.counter.bounds()[1] + 1)
         # A file that has its name must be good even if the job failed afterwards.
         file = next(directory.glob("*.snap"), None)
         is_bad = bool(file) and not self.journal.attempt(self.compare, file, period, counts)

@@ -8,6 +8,7 @@ import json
 import time
 
 from chaos import counter
+from chaos.soak.clock import now
 from chaos.soak.deployment import DAY_SECONDS, STORE, iam
 from chaos.soak.journal import Unanswered, insist, wait_for
 from chaos.soak.session import NUMBERS, Client, NotFound, OverQuota, Session
@@ -157,7 +158,7 @@ class Passing(Worker):
 class Expiry(Passing):
     def add(self):
         path = f"/expiring/{next(NUMBERS)}"
-        self.expect_expiry(path, time.monotonic() + EXPIRY_DAYS * DAY_SECONDS)
+        self.expect_expiry(path, now() + EXPIRY_DAYS * DAY_SECONDS)
         self.waiting.append((path, "lifecycle", self.put(path, self.dice.randint(*INLINE))))
 
 
@@ -166,16 +167,16 @@ class Leases(Passing):
 
     def add(self):
         self.replace_long_lease()
-        path, start = f"{SHORT_LEASES}{next(NUMBERS)}", time.monotonic()
+        path, start = f"{SHORT_LEASES}{next(NUMBERS)}", now()
         lease, is_acknowledged = insist(self.grpc, "grant_lease", LEASE_SECONDS), False
         expiry = self.expect_expiry(path, start + LEASE_SECONDS)
         try:
             is_acknowledged = self.put(path, 100, lease=lease)
             time.sleep(2 * CLOCK_SLACK_SECONDS)
-            expiry.earliest = time.monotonic() + insist(self.grpc, "keep_alive", lease) - CLOCK_SLACK_SECONDS
+            expiry.earliest = now() + insist(self.grpc, "keep_alive", lease) - CLOCK_SLACK_SECONDS
             self.count("leases", "renewal")
         except NotFound:
-            assert time.monotonic() >= expiry.earliest, f"the lease of {path} ended early"
+            assert now() >= expiry.earliest, f"the lease of {path} ended early"
         self.waiting.append((path, "leases", is_acknowledged))
 
     def replace_long_lease(self):
@@ -196,7 +197,7 @@ class Retention(Passing):
     """Keeps trying to delete locked versions."""
 
     def add(self):
-        path, deadline = f"/locked/{next(NUMBERS)}", time.monotonic() + RETENTION_SECONDS
+        path, deadline = f"/locked/{next(NUMBERS)}", now() + RETENTION_SECONDS
         until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + RETENTION_SECONDS + 1))
         self.put(path, 1000, {"x-amz-object-lock-mode": "COMPLIANCE", "x-amz-object-lock-retain-until-date": until})
         if self.read(path):
@@ -207,7 +208,7 @@ class Retention(Passing):
         if insist(self.s3, "DELETE", path, f"versionId={version}", accept=["AccessDenied"]).status == 403:
             self.count("object lock", "refusal")
             return False
-        assert time.monotonic() >= deletion.earliest, f"{path} was deleted during its retention"
+        assert now() >= deletion.earliest, f"{path} was deleted during its retention"
         deletion.confirm()
         self.count("object lock", "release")
         return True

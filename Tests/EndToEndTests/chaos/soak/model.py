@@ -6,7 +6,8 @@ outcome cannot excuse the loss of a later write.
 
 import dataclasses
 import math
-import time
+
+from chaos.soak.clock import now
 
 
 @dataclasses.dataclass(slots=True)
@@ -18,7 +19,7 @@ class Write:
     latest: float = math.inf
 
     def confirm(self):
-        self.latest = min(self.latest, time.monotonic())
+        self.latest = min(self.latest, now())
 
 
 NOTHING = Write(None, -math.inf, -math.inf)
@@ -29,7 +30,7 @@ class Model:
         self.writes = {}
 
     def begin(self, name, value, earliest=None):
-        write = Write(value, time.monotonic() if earliest is None else earliest)
+        write = Write(value, now() if earliest is None else earliest)
         self.writes.setdefault(name, [NOTHING]).append(write)
         return write
 
@@ -49,7 +50,7 @@ class Model:
 
     def observe(self, name, value, start):
         """Checks a read that has just returned. What it saw counts as acknowledged from now on."""
-        end = time.monotonic()
+        end = now()
         sources = self.sources(name, value, start, end)
         assert sources, self.describe(name, value, start, end)
         if len(sources) == 1:

@@ -5,13 +5,13 @@ import itertools
 import json
 import random
 import re
-import time
 import urllib.parse
 
 from support import rpc  # noqa: F401 (it finds rustfs_metadata)
 from support.bodies import number_in, self_describing
 from support.light import LightClient
 
+from chaos.soak.clock import now
 from chaos.soak.deployment import iam
 from chaos.soak.journal import Unanswered, insist
 
@@ -132,7 +132,7 @@ class Session:
             return None
 
     def read(self, path):
-        start = time.monotonic()
+        start = now()
         value = insist(self.fetch, path)
         self.model.observe(path, value, start)
         return value
