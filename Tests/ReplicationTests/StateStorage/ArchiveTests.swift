@@ -190,7 +190,7 @@ struct ArchiveTests {
 
     @Test("Sizes that do not fit are refused", arguments: [0, 1, 1 << 40, 1 << 62, .max] as [UInt64])
     func sizes(_ byteCount: UInt64) throws {
-        for place in archive.files.indices {
+        for place in archive.files.indices where archive.files[place].byteCount != byteCount {
             var archive = archive
             archive.files[place].byteCount = byteCount
             try expectDamage(archive)
