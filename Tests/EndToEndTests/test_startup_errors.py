@@ -64,10 +64,11 @@ def starts(node, failing, calls, error):
 
 
 @pytest.mark.parametrize("engine", ["local", "replicated"])
-def test_a_denied_access_does_not_replace_the_store(own_cluster, failing, engine):
+@pytest.mark.parametrize("error", [errno.EACCES, errno.ENOENT, errno.ESTALE])
+def test_a_failed_access_does_not_replace_the_store(own_cluster, failing, engine, error):
     node = fill(make(own_cluster, engine))
-    for _ in starts(node, failing, "access */kv/CURRENT", errno.EACCES):
-        assert is_whole(node)
+    for _ in starts(node, failing, "access */kv/CURRENT", error):
+        assert is_whole(node) and "Assertion" not in node.log()
 
 
 @pytest.mark.parametrize("calls, error", [("* */kv/*.log", errno.EIO), ("* */kv/*.log", errno.ENOENT), ("opendir */kv", errno.ENOENT)])

@@ -12,7 +12,7 @@ private struct Specimen {
     var path: String { directory.appending("store") }
 
     /// - Parameter flushed: the records are in table and blob files; else only in the write-ahead log, as a crash leaves it.
-    init(flushed: Bool) throws {
+    init(flushed: Bool, lastCommit: WriteDurability = .synced) throws {
         directory = try TemporaryDirectory()
         let live = directory.appending("live")
         let deadline = ContinuousClock.now + .seconds(120)
@@ -21,7 +21,7 @@ private struct Specimen {
             let transaction = store.makeTransaction()
             transaction.put(Self.value(index), for: Self.key(index), in: Self.objects)
             if index < 4 { transaction.put(Self.body(index), for: Self.key(index), in: Self.bodies) }
-            try store.commit(transaction, durability: .synced)
+            try store.commit(transaction, durability: index < 19 ? .synced : lastCommit)
         }
         if flushed {
             try store.flush()
@@ -215,9 +215,27 @@ struct RocksDBDamageTests {
         #expect(count == 20)
     }
 
+    @Test("is refused when synced records were cut off, wherever the cut is", arguments: [".log", "MANIFEST"])
+    func cutLog(_ kind: String) throws {
+        let specimen = try Specimen(flushed: kind == "MANIFEST")
+        let file = try #require(specimen.files(kind).first)
+        let original = try specimen.bytes(file)
+        var offset = 0
+        while offset < original.count {
+            for length in [offset, offset + 3, offset + 8] {
+                try specimen.write(original.prefix(length), to: file)
+                let errors = specimen.readAll("cut at \(length)")
+                try #require(errors.map(\.code) == [.corruption] && errors[0].detail.contains(file), "cut at \(length)")
+            }
+            offset += 7 + (Int(original[offset + 4]) | Int(original[offset + 5]) << 8)
+        }
+        try specimen.write(original, to: file)
+        #expect(specimen.readAll("put back").isEmpty)
+    }
+
     @Test("opens without the last record when a crash tore it", arguments: [1, 5, 20])
     func tornTail(_ lost: Int) throws {
-        let specimen = try Specimen(flushed: false)
+        let specimen = try Specimen(flushed: false, lastCommit: .buffered)
         let file = try #require(specimen.files(".log").first)
         try specimen.write(specimen.bytes(file).dropLast(lost), to: file)
         let store = try RocksDBStore(path: specimen.path, families: Specimen.families)

@@ -51,8 +51,8 @@ import Synchronization
         let isNew = !options.isInMemory && !RocksDBDirectory.exists(at: path)
         if isNew, access == .all { RocksDBDirectory.make(path) }
         let all = [ColumnFamily(index: 0, name: Self.defaultFamilyName)] + families
-        let native = RocksDBNativeOptions(options, families: all, access: access)
-        // RocksDB takes CURRENT for missing if access to it is denied even once, and would replace the store with an empty one.
+        let native = RocksDBNativeOptions(options, path: path, families: all, access: access)
+        // Otherwise, one wrong answer about CURRENT would make RocksDB replace the store with an empty one.
         unsafe rocksdb_options_set_create_if_missing(native.database, hasStore ? 0 : 1)
         var handles = unsafe [OpaquePointer?](repeating: nil, count: all.count)
         let handle = try unsafe Self.open(path: path, families: all, native: native, access: access, handles: &handles)
@@ -96,8 +96,11 @@ import Synchronization
     /// to files first. Blocking. The files stay locked until the last reference goes.
     func close() {
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
-        // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever. The Raft log has what is lost.
-        if !usesWriteAheadLog, access == .all { try? flush(mayStallWrites: true) }
+        // If something has deleted or emptied the write-ahead log in the meantime, the memtables are the only copy of its commits.
+        if access == .all, !usesWriteAheadLog || (try? RocksDBDirectory.checkLogs(in: path)) == nil {
+            // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.
+            try? flush(mayStallWrites: true)
+        }
         unsafe rocksdb_cancel_all_background_work(handle, 1)
     }
 

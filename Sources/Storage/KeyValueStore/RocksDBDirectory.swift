@@ -31,15 +31,27 @@ enum RocksDBDirectory {
     static func check(_ path: String) throws(KeyValueStoreError) -> Bool {
         let names = try entries(of: path).sorted()
         try refuseOrphanedFiles(among: names, at: path)
-        for name in names {
-            let file = path + "/" + name
-            if name.hasSuffix(".log") || name.hasPrefix("MANIFEST-") {
-                guard let offset = try RocksDBLogFile(path: file)?.offsetOfDamagedLength() else { continue }
-                throw KeyValueStoreError(.corruption, "\(file) is damaged: the record at offset \(offset) has a bad length")
-            }
-            if name.hasSuffix(".sst") { try RocksDBTableFile.checkFooter(of: file) }
-        }
+        try checkLogs(in: path)
+        for name in names where name.hasSuffix(".sst") { try RocksDBTableFile.checkFooter(of: "\(path)/\(name)") }
         return names.contains("CURRENT")
+    }
+
+    /// Refuses write-ahead logs and manifests of which RocksDB would silently read only a part.
+    static func checkLogs(in path: String) throws(KeyValueStoreError) {
+        let synced = try RocksDBSyncedLengths.load(in: path)
+        let present = try entries(of: path).filter { $0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-") }
+        for name in Set(present).union(synced.keys).sorted() {
+            let file = "\(path)/\(name)"
+            let length = try RocksDBLogFile.readableLength(of: file)
+            // If the store is open, it may just have deleted the file.
+            guard let expected = synced[name], length ?? 0 < expected, try RocksDBSyncedLengths.load(in: path)[name] != nil
+            else { continue }
+            let problem = length.map { "is damaged: its records end at offset \($0)" } ?? "is missing"
+            throw KeyValueStoreError(
+                .corruption,
+                "\(file) \(problem), although \(expected) bytes were synced to it. Without them, acknowledged writes may be lost. "
+                    + "See docs/operations/damaged-store.md")
+        }
     }
 
     /// Where the damage is that a message of RocksDB reports without naming a file.

@@ -5,6 +5,8 @@ package struct RocksDBFileName: Hashable, Comparable, Sendable, CustomStringConv
     package static let byteCountMax = 64
     /// Without it a directory is no store.
     package static let current = "CURRENT"
+    /// Our record of how long the logs must be. It is not part of the content, and without it the store opens with what is left.
+    package static let syncedLengths = "SYNCED"
 
     package let text: String
 

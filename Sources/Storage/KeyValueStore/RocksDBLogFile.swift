@@ -1,4 +1,4 @@
-/// Checks the end of a file in RocksDB's log format: its write-ahead logs and its manifest.
+/// Checks the record headers of a file in RocksDB's log format: its write-ahead logs and its manifest.
 ///
 /// RocksDB takes a record that claims to end beyond the file for one that a crash tore, and drops it with all that follows
 /// in the block. One flipped bit in a record's *length* looks the same, and would silently cost acknowledged commits, or
@@ -10,49 +10,37 @@
 /// record    checksum 4 (CRC32C of type and payload, masked) | length 2 | type 1 | payload
 /// ```
 /// Source: https://github.com/facebook/rocksdb/wiki/Write-Ahead-Log-File-Format
-struct RocksDBLogFile {
+enum RocksDBLogFile {
     private static var blockBytes: Int { 32_768 }
     private static var headerBytes: Int { 7 }
 
-    /// The file's offset of the last block.
-    private let start: Int
-    private let lastBlock: [UInt8]
-
-    /// - Returns: `nil` when the file is missing or empty.
-    init?(path: String) throws(KeyValueStoreError) {
-        guard let size = try RocksDBDirectory.size(of: path), size > 0 else { return nil }
-        start = (size - 1) / Self.blockBytes * Self.blockBytes
-        var block: [UInt8] = []
-        for first in stride(from: 0, to: size, by: Self.blockBytes) {
-            let count = min(Self.blockBytes, size - first)
-            guard let bytes = try RocksDBDirectory.read(path, at: first, count: count) else { return nil }
-            block = bytes
+    /// Where RocksDB stops reading without an error: at the end of the file, at a torn record, or at a header of zeros.
+    /// - Returns: `nil` when the file is missing.
+    /// - Throws: `.corruption` for a damaged header that RocksDB would take for such an end.
+    static func readableLength(of path: String) throws(KeyValueStoreError) -> Int? {
+        guard let size = try RocksDBDirectory.size(of: path) else { return nil }
+        var length = size
+        for start in stride(from: 0, to: size, by: blockBytes) {
+            let count = min(blockBytes, size - start)
+            guard let block = try RocksDBDirectory.read(path, at: start, count: count) else { return nil }
             var offset = 0
-            while offset + Self.headerBytes <= count, block[offset + 6] != 0 {
+            func damage(to field: String) -> KeyValueStoreError {
+                KeyValueStoreError(.corruption, "\(path) is damaged: the record at offset \(start + offset) has a bad \(field)")
+            }
+            while offset + headerBytes <= count {
                 // These are the types of a recycled log, which we never write. RocksDB would take such a record for a leftover
                 // without verifying its checksum, and stop reading.
-                if [5, 6, 7, 8, 11, 131].contains(block[offset + 6]) {
-                    let problem = "the record at offset \(first + offset) has a bad type"
-                    throw KeyValueStoreError(.corruption, "\(path) is damaged: \(problem)")
+                if [5, 6, 7, 8, 11, 131].contains(block[offset + 6]) { throw damage(to: "type") }
+                let end = offset + headerBytes + (Int(block[offset + 4]) | Int(block[offset + 5]) << 8)
+                if end > count, isWhole(block, at: offset) { throw damage(to: "length") }
+                if end > count || block[offset + 6] == 0 {
+                    length = min(length, start + offset)
+                    break
                 }
-                offset += Self.headerBytes + (Int(block[offset + 4]) | Int(block[offset + 5]) << 8)
+                offset = end
             }
         }
-        lastBlock = block
-    }
-
-    /// The offset in the file of a record that reaches beyond its end and is damaged, not torn.
-    func offsetOfDamagedLength() -> Int? {
-        var offset = 0
-        while offset + Self.headerBytes <= lastBlock.count {
-            let length = Int(lastBlock[offset + 4]) | Int(lastBlock[offset + 5]) << 8
-            let end = offset + Self.headerBytes + length
-            if end > lastBlock.count { return isWhole(at: offset) ? start + offset : nil }
-            // Preallocated space; RocksDB reads no further either.
-            if length == 0 && lastBlock[offset + 6] == 0 { return nil }
-            offset = end
-        }
-        return nil
+        return length
     }
 
     /// The offset of the first record in the file that is not what was written; `nil` when there is none, or when only the
@@ -82,11 +70,11 @@ struct RocksDBLogFile {
     }
 
     /// Whether some prefix of the bytes after the header has the checksum that the header gives.
-    private func isWhole(at offset: Int) -> Bool {
-        let stored = Self.storedChecksum(lastBlock, at: offset)
+    private static func isWhole(_ block: [UInt8], at offset: Int) -> Bool {
+        let stored = storedChecksum(block, at: offset)
         var checksum = RunningCRC32C()
         // The type, then the payload: byte by byte, because each prefix may be the record.
-        for byte in lastBlock[(offset + 6)...] {
+        for byte in block[(offset + 6)...] {
             checksum.update(byte)
             if checksum.masked == stored { return true }
         }
@@ -95,7 +83,7 @@ struct RocksDBLogFile {
 }
 
 /// CRC32C of a growing byte string, with RocksDB's masking.
-private struct RunningCRC32C {
+struct RunningCRC32C {
     private static let table: [UInt32] = (UInt32(0)..<256).map { byte in
         (0..<8).reduce(byte) { value, _ in value & 1 == 1 ? value >> 1 ^ 0x82F6_3B78 : value >> 1 }
     }
@@ -107,8 +95,6 @@ private struct RunningCRC32C {
         state = table[Int(UInt8(truncatingIfNeeded: state) ^ byte)] ^ state >> 8
     }
 
-    var masked: UInt32 {
-        let checksum = ~state
-        return (checksum >> 15 | checksum << 17) &+ 0xA282_EAD8
-    }
+    var value: UInt32 { ~state }
+    var masked: UInt32 { (value >> 15 | value << 17) &+ 0xA282_EAD8 }
 }

@@ -12,14 +12,17 @@ import Glibc
     let blockCache: OpaquePointer
     /// Holds the files of a store in memory.
     private let memory: OpaquePointer?
+    /// Nil for a store in memory.
+    private let fileSystem: OpaquePointer?
 
-    init(_ options: RocksDBOptions, families: [ColumnFamily], access: RocksDBAccess) {
+    init(_ options: RocksDBOptions, path: String, families: [ColumnFamily], access: RocksDBAccess) {
         let blockCache = unsafe Self.makeCache(byteCount: options.blockCacheBytes)
         let database = unsafe rocksdb_options_create().unsafelyUnwrapped
         unsafe self.blockCache = blockCache
         unsafe self.database = database
         unsafe memory = options.isInMemory ? rocksdb_create_mem_env() : nil
         if let memory = unsafe memory { unsafe rocksdb_options_set_env(database, memory) }
+        unsafe fileSystem = options.isInMemory ? nil : crocksdb_file_system_create(database, path, options.usesWriteAheadLog)
         unsafe Self.configureDatabase(database, options)
         unsafe Self.configureOpenFiles(database, options, access: access)
         unsafe Self.configureTables(database, options, blockCache: blockCache)
@@ -49,6 +52,7 @@ import Glibc
         unsafe rocksdb_options_destroy(database)
         unsafe rocksdb_cache_destroy(blockCache)
         if let memory = unsafe memory { unsafe rocksdb_env_destroy(memory) }
+        unsafe crocksdb_file_system_destroy(fileSystem)
     }
 
     /// A block must fit into one shard of the cache, and an unpartitioned filter can have several megabytes.

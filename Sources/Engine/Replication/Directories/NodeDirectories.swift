@@ -46,6 +46,10 @@ package struct NodeDirectories: Sendable {
         if try survey.judge(supporting: version).doubtsBodies {
             try ObjectDataStore.holdOrphans(in: survey[.bodies].path, fileSystem: fileSystem)
         }
+        // The operator also accepts that a log of the store is missing or too short.
+        if survey[.keyValue].hasAcceptFile {
+            try fileSystem.removeAll("\(survey[.keyValue].path)/\(RocksDBFileName.syncedLengths)")
+        }
     }
 
     package func markStart() throws {

@@ -31,6 +31,13 @@ rocksdb_writebatch_t *crocksdb_writebatch_create(size_t byte_count);
 // compaction that fails for lack of space or of descriptors has changed nothing, and is tried again instead.
 void crocksdb_make_write_errors_final(rocksdb_options_t *options);
 
+typedef struct crocksdb_file_system crocksdb_file_system;
+
+// Gives the options our file system for the store in `directory`. With `tracks_lengths`, it records in the file SYNCED how much of
+// each log and manifest is durable. It must outlive the database.
+crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory, bool tracks_lengths);
+void crocksdb_file_system_destroy(crocksdb_file_system *file_system);
+
 // Makes memtables compare keys faster. The options must keep the default comparator.
 void crocksdb_use_bytewise_memtables(rocksdb_options_t *options);
 

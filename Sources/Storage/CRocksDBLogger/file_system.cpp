@@ -1,0 +1,197 @@
+// The file system that RocksDB sees. It keeps the file SYNCED (docs/formats/metadata.md), which `RocksDBSyncedLengths` reads.
+#include "CRocksDBControl.h"
+#include "version.h"
+
+#include <rocksdb/file_system.h>
+#include <rocksdb/options.h>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <string>
+
+// From CChecksum, whose header is for C.
+extern "C" uint32_t cchecksum_crc32c(uint32_t crc, const void *bytes, size_t count);
+
+// As in control.cpp.
+struct rocksdb_options_t {
+    rocksdb::Options rep;
+};
+
+struct crocksdb_file_system {
+    std::unique_ptr<rocksdb::Env> env;
+};
+
+namespace {
+
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+// The file may claim less than is on the disk, but never more. So a length is written after the sync that it reports, and needs no
+// sync of its own, while an entry is durably removed before its log is deleted. If the file cannot be updated, it is removed.
+class SyncedLengths {
+  public:
+    explicit SyncedLengths(const std::string &directory) : directory(directory), path(directory + "/SYNCED") {}
+
+    ~SyncedLengths() {
+        if (descriptor >= 0) close(descriptor);
+    }
+
+    // Called when CURRENT names a new manifest. Until then, the file of the last opening still applies.
+    void takeOver(bool isWanted) {
+        const std::lock_guard lock(mutex);
+        isKept = isWanted;
+        if (isKept) save(true);
+        else unlink(path.c_str());
+    }
+
+    void record(uint64_t file, uint64_t length) {
+        const std::lock_guard lock(mutex);
+        Entry *const known = find(file);
+        Entry *const entry = known ? known : find(0);
+        if (!entry) return;
+        *entry = {file, length};
+        if (isKept) save(!known);
+    }
+
+    // Returns false if the disk may still have the entry.
+    bool forget(uint64_t file) {
+        const std::lock_guard lock(mutex);
+        Entry *const entry = find(file);
+        if (entry) *entry = {};
+        return !isKept || (!entry && descriptor >= 0) || save(true);
+    }
+
+  private:
+    struct Entry {
+        uint64_t file, length;
+    };
+
+    // One sector, so that a power loss is unlikely to tear it.
+    struct {
+        uint64_t checksum = 0, layout = 1;
+        Entry entries[31] = {};
+    } contents;
+    static_assert(sizeof contents == 512 && std::endian::native == std::endian::little);
+
+    Entry *find(uint64_t file) {
+        const auto found = std::ranges::find(contents.entries, file, &Entry::file);
+        return found == std::end(contents.entries) ? nullptr : found;
+    }
+
+    // Returns whether the file is now up to date or gone.
+    bool save(bool isDurable) {
+        if (descriptor < 0) {
+            descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+            isDurable = true;
+        }
+        contents.checksum = cchecksum_crc32c(0, &contents.layout, sizeof contents - sizeof contents.checksum);
+        // RocksDB syncs a new log before the directory that names it.
+        if (descriptor >= 0 && (!isDurable || syncDirectory()) && pwrite(descriptor, &contents, sizeof contents, 0) == sizeof contents &&
+            (!isDurable || fdatasync(descriptor) == 0)) {
+            return true;
+        }
+        if (descriptor >= 0) close(descriptor);
+        descriptor = -1;
+        return (unlink(path.c_str()) == 0 || errno == ENOENT) && syncDirectory();
+    }
+
+    bool syncDirectory() const {
+        const int opened = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (opened < 0) return false;
+        const bool isSynced = fsync(opened) == 0;
+        close(opened);
+        return isSynced;
+    }
+
+    const std::string directory, path;
+    std::mutex mutex;
+    int descriptor = -1;
+    bool isKept = false;
+};
+
+// A write-ahead log or a manifest. We never sync one during a write, so each synced length is the end of a record.
+class TrackedFile final : public rocksdb::FSWritableFileOwnerWrapper {
+  public:
+    TrackedFile(std::unique_ptr<rocksdb::FSWritableFile> plain, uint64_t file, SyncedLengths &lengths)
+        : FSWritableFileOwnerWrapper(std::move(plain)), file(file), lengths(lengths) {}
+
+    IOStatus Sync(const IOOptions &options, IODebugContext *context) override {
+        const uint64_t length = GetFileSize(options, context);
+        IOStatus status = target()->Sync(options, context);
+        if (status.ok() && length > 0) lengths.record(file, length);
+        return status;
+    }
+
+  private:
+    const uint64_t file;
+    SyncedLengths &lengths;
+};
+
+class StoreFileSystem final : public rocksdb::FileSystemWrapper {
+  public:
+    StoreFileSystem(const std::string &directory, bool tracksLengths)
+        : FileSystemWrapper(Default()), directory(directory), tracksLengths(tracksLengths), lengths(directory) {}
+
+    const char *Name() const override { return "StoreFileSystem"; }
+
+    // RocksDB's version takes a denied access for absence, and fails an assertion on errors such as ESTALE.
+    IOStatus FileExists(const std::string &path, const IOOptions &, IODebugContext *) override {
+        if (access(path.c_str(), F_OK) == 0) return IOStatus::OK();
+        const int error = errno;
+        return error == ENOENT || error == ENOTDIR ? IOStatus::NotFound() : IOStatus::IOError("While accessing " + path, strerror(error));
+    }
+
+    IOStatus NewWritableFile(
+        const std::string &path, const rocksdb::FileOptions &options, std::unique_ptr<rocksdb::FSWritableFile> *result,
+        IODebugContext *context) override {
+        IOStatus status = target()->NewWritableFile(path, options, result, context);
+        const uint64_t file = trackedFile(path);
+        if (status.ok() && file) *result = std::make_unique<TrackedFile>(std::move(*result), file, lengths);
+        return status;
+    }
+
+    IOStatus RenameFile(const std::string &from, const std::string &to, const IOOptions &options, IODebugContext *context) override {
+        IOStatus status = target()->RenameFile(from, to, options, context);
+        if (status.ok() && to == directory / "CURRENT") lengths.takeOver(tracksLengths);
+        return status;
+    }
+
+    IOStatus DeleteFile(const std::string &path, const IOOptions &options, IODebugContext *context) override {
+        const uint64_t file = trackedFile(path);
+        if (file && !lengths.forget(file)) return IOStatus::IOError("While updating SYNCED to delete " + path);
+        return target()->DeleteFile(path, options, context);
+    }
+
+  private:
+    // The file's id in SYNCED, or 0 for other files, including those of a checkpoint.
+    uint64_t trackedFile(const std::filesystem::path &path) const {
+        const std::string name = path.filename(), manifest = "MANIFEST-";
+        if (!tracksLengths || path != directory / name) return 0;
+        if (name.starts_with(manifest)) return 2 * std::strtoull(name.c_str() + manifest.size(), nullptr, 10) + 1;
+        return name.ends_with(".log") ? 2 * std::strtoull(name.c_str(), nullptr, 10) : 0;
+    }
+
+    const std::filesystem::path directory;
+    const bool tracksLengths;
+    SyncedLengths lengths;
+};
+
+}  // namespace
+
+crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory, bool tracks_lengths) {
+    auto env = rocksdb::NewCompositeEnv(std::make_shared<StoreFileSystem>(directory, tracks_lengths));
+    options->rep.env = env.get();
+    return new crocksdb_file_system{std::move(env)};
+}
+
+void crocksdb_file_system_destroy(crocksdb_file_system *file_system) { delete file_system; }

@@ -1,0 +1,73 @@
+"""A single node notices when its store's logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
+
+import pytest
+from support.bodies import get, put
+from test_specification import is_refused, restart
+from test_startup_errors import OBJECTS, fill, is_whole, make
+
+DAMAGES = {
+    "deleted": lambda file, _: file.unlink(),
+    "emptied": lambda file, _: file.write_bytes(b""),
+    "one byte short": lambda file, intact: file.write_bytes(intact[:-1]),
+    "zeroed": lambda file, intact: file.write_bytes(bytes(len(intact))),
+    "zeroed header": lambda file, intact: file.write_bytes(bytes(7) + intact[7:]),
+    "overwritten header": lambda file, intact: file.write_bytes(b"1234\x00\x7e\x01" + intact[7:]),
+}
+
+
+def newest(node, name="*.log"):
+    return max(node.data.glob(f"metadata/kv/{name}"))
+
+
+@pytest.mark.parametrize("name", ["*.log", "MANIFEST-*"])
+def test_a_log_that_has_lost_records_is_refused(own_cluster, name):
+    node = fill(make(own_cluster))
+    file = newest(node, name)
+    intact = file.read_bytes()
+    for kind, damage in DAMAGES.items():
+        damage(file, intact)
+        earlier = len(node.log())
+        assert is_refused(node) and f"{file} is " in node.log()[earlier:], kind
+        file.write_bytes(intact)
+    assert is_whole(node)
+
+
+@pytest.mark.parametrize("kind", ["deleted", "emptied"])
+def test_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind):
+    node = make(own_cluster)
+    restart(node)
+    for path, body in {"/files": b"", **OBJECTS}.items():
+        assert put(node, path, body).status == 200
+    DAMAGES[kind](newest(node), b"")
+    assert put(node, "/files/later", b"later").status == 200
+    node.stop()
+    assert is_whole(node) and get(node, "/files/later").body == b"later"
+
+
+def test_an_accepted_loss_keeps_the_bodies(own_cluster):
+    node = fill(make(own_cluster))
+    restart(node)
+    assert put(node, "/files/lost", bytes(300_000)).status == 200
+    node.kill()
+    bodies = set(node.data.glob("metadata/mx/??/??/*"))
+    newest(node).unlink()
+    assert is_refused(node)
+    (node.data / "metadata/kv/ACCEPT").touch()
+    assert is_whole(node) and get(node, "/files/lost").status == 404
+    node.stop()
+    assert len(bodies) == 2 and all(body.exists() for body in bodies)
+
+
+@pytest.mark.parametrize("kind", ["outdated", "torn", "empty"])
+def test_an_unusable_record_of_lengths_is_replaced(own_cluster, kind):
+    node = fill(make(own_cluster))
+    record = newest(node, "SYNCED")
+    earlier = record.read_bytes()
+    assert is_whole(node)
+    node.kill()
+    unusable = {"outdated": earlier, "torn": record.read_bytes()[:256] + b"\x02" * 256, "empty": b""}
+    record.write_bytes(unusable[kind])
+    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    node.kill()
+    newest(node).unlink()
+    assert is_refused(node)
