@@ -1,5 +1,4 @@
 package import FileAccess
-import Glibc
 import KeyValueStore
 package import MetadataState
 import ObjectDataStore
@@ -53,9 +52,8 @@ package struct NodeDirectories: Sendable {
     }
 
     package func markStart() throws {
-        var survey = try survey()
         // The engine has opened it since: a replica has its identity by now, and a new store is no sign of anything.
-        survey.store = nil
+        let survey = try survey(looksIntoStore: false)
         let verdict = try survey.judge(supporting: version)
         if !survey.parts.contains(.log) { try identityFile.keepOutEarlyReleases() }
         try mark(survey, verdict)
@@ -112,11 +110,11 @@ package struct NodeDirectories: Sendable {
 
     // MARK: Looking
 
-    private func survey() throws -> DirectorySurvey {
+    private func survey(looksIntoStore: Bool = true) throws -> DirectorySurvey {
         var survey = DirectorySurvey(
             directories: try zip(DirectoryPart.allCases, paths).map { try look(at: $0, $1) }, identity: try identityFile.load())
         let keyValue = survey[.keyValue]
-        if keyValue.wasOpened, keyValue.finding == .absent, survey.identity == nil {
+        if looksIntoStore, keyValue.wasOpened, keyValue.finding == .absent, survey.identity == nil {
             survey.store = try lookIntoStore(keyValue.path)
         }
         return survey
@@ -168,12 +166,9 @@ package struct NodeDirectories: Sendable {
                 isEmpty: machine.applied.index == 0, refersToBodies: !page.bodies.isEmpty,
                 isOfCluster: machine.state.cluster != nil)
         } catch {
-            // This is what RocksDB makes of a denied listing.
-            if "\(error)".contains("NotFound:") || "\(error)".contains("wal_dir not found") { throw error }
-            // It gives these various codes.
-            for number in [EIO, EACCES, EPERM, EMFILE, ENFILE, ENOMEM, ESTALE, ETIMEDOUT, ENOTCONN] {
-                if "\(error)".contains(unsafe String(cString: strerror(number))) { throw error }
-            }
+            // The last two are what RocksDB makes of a denied listing.
+            let mayPass = ["Input/output error", "NotFound:", "wal_dir not found"].contains { "\(error)".contains($0) }
+            if mayPass || error.deniesAccessToStore { throw error }
             return nil
         }
     }

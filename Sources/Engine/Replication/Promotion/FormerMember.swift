@@ -119,8 +119,7 @@ package struct FormerMember: Sendable {
     private func unlessDamaged<Value>(_ body: (FormerState) throws -> Value) throws -> Value? {
         for _ in 0..<3 {
             do { return try withWholeState(body) } catch {
-                if error is FileSystemError || StopRemedy(failure: "\(error)") == .reopening { throw error }
-                if "\(error)".contains("Permission denied") { throw error }
+                if error is FileSystemError || error.deniesAccessToStore { throw error }
             }
         }
         return nil
