@@ -84,8 +84,7 @@ private struct Node: Service {
 
     private func runOnce() async throws {
         let lock = try EngineOpening.lock(engineConfiguration)
-        // NIO traps if an event loop does not get its three descriptors. Each core has two loops, and Raft's follow the stores.
-        if let shortage = DescriptorLimit.shortage(of: 6 * System.coreCount + 64) { throw shortage }
+        if let shortage = DescriptorLimit.shortage(of: ResourceProbe.descriptorCount) { throw shortage }
         // Outgoing requests use these loops, which NIO would otherwise create at their first use.
         _ = MultiThreadedEventLoopGroup.singleton
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: System.coreCount)
