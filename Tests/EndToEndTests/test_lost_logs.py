@@ -1,4 +1,6 @@
-"""A single node notices when its store's logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
+"""A node notices when its store's logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
+
+import subprocess
 
 import pytest
 from support.bodies import get, put
@@ -19,9 +21,9 @@ def newest(node, name="*.log"):
     return max(node.data.glob(f"metadata/kv/{name}"))
 
 
-@pytest.mark.parametrize("name", ["*.log", "MANIFEST-*"])
-def test_a_log_that_has_lost_records_is_refused(own_cluster, name):
-    node = fill(make(own_cluster))
+@pytest.mark.parametrize("engine, name", [("local", "*.log"), ("local", "MANIFEST-*"), ("replicated", "MANIFEST-*")])
+def test_a_log_that_has_lost_records_is_refused(own_cluster, engine, name):
+    node = fill(make(own_cluster, engine))
     file = newest(node, name)
     intact = file.read_bytes()
     for kind, damage in DAMAGES.items():
@@ -42,6 +44,27 @@ def test_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind):
     assert put(node, "/files/later", b"later").status == 200
     node.stop()
     assert is_whole(node) and get(node, "/files/later").body == b"later"
+
+
+def test_a_clean_stop_keeps_the_log_if_the_manifest_is_lost(own_cluster, tmp_path):
+    node = fill(make(own_cluster))
+    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    log, manifest = newest(node), newest(node, "MANIFEST-*")
+    manifest.rename(tmp_path / "manifest")
+    node.stop()
+    assert log.exists()
+    (tmp_path / "manifest").rename(manifest)
+    assert is_whole(node) and get(node, "/files/later").body == b"later"
+
+
+def test_a_copy_made_of_hard_links_keeps_its_own_lengths(own_cluster, tmp_path):
+    node = fill(make(own_cluster))
+    subprocess.run(["cp", "-al", node.data, tmp_path / "copy"], check=True)
+    assert is_whole(node)
+    node.kill()
+    node.data.rename(tmp_path / "original")
+    (tmp_path / "copy").rename(node.data)
+    assert is_whole(node)
 
 
 def test_an_accepted_loss_keeps_the_bodies(own_cluster):

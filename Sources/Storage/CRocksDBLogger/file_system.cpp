@@ -1,4 +1,5 @@
 // The file system that RocksDB sees. It keeps the file SYNCED (docs/formats/metadata.md), which `RocksDBSyncedLengths` reads.
+// It does not support the options that recycle or archive logs, limit the rate of deletions, or replace fdatasync with fsync.
 #include "CRocksDBControl.h"
 #include "version.h"
 
@@ -43,15 +44,20 @@ class SyncedLengths {
     explicit SyncedLengths(const std::string &directory) : directory(directory), path(directory + "/SYNCED") {}
 
     ~SyncedLengths() {
-        if (descriptor >= 0) close(descriptor);
+        if (descriptor >= 0) {
+            fdatasync(descriptor);
+            close(descriptor);
+        }
+        if (directoryDescriptor >= 0) close(directoryDescriptor);
     }
 
     // Called when CURRENT names a new manifest. Until then, the file of the last opening still applies.
-    void takeOver(bool isWanted) {
+    void takeOver() {
         const std::lock_guard lock(mutex);
-        isKept = isWanted;
-        if (isKept) save(true);
-        else unlink(path.c_str());
+        // That file may belong to another user, or be a hard link that a copy of the store shares.
+        if (!isKept) unlink(path.c_str());
+        isKept = true;
+        save(true);
     }
 
     void record(uint64_t file, uint64_t length) {
@@ -105,17 +111,15 @@ class SyncedLengths {
         return (unlink(path.c_str()) == 0 || errno == ENOENT) && syncDirectory();
     }
 
-    bool syncDirectory() const {
-        const int opened = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (opened < 0) return false;
-        const bool isSynced = fsync(opened) == 0;
-        close(opened);
-        return isSynced;
+    // The directory stays open, so that this also works when the process has run out of descriptors.
+    bool syncDirectory() {
+        if (directoryDescriptor < 0) directoryDescriptor = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        return directoryDescriptor >= 0 && fsync(directoryDescriptor) == 0;
     }
 
     const std::string directory, path;
     std::mutex mutex;
-    int descriptor = -1;
+    int descriptor = -1, directoryDescriptor = -1;
     bool isKept = false;
 };
 
@@ -162,7 +166,7 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
 
     IOStatus RenameFile(const std::string &from, const std::string &to, const IOOptions &options, IODebugContext *context) override {
         IOStatus status = target()->RenameFile(from, to, options, context);
-        if (status.ok() && to == directory / "CURRENT") lengths.takeOver(tracksLengths);
+        if (status.ok() && tracksLengths && to == directory / "CURRENT") lengths.takeOver();
         return status;
     }
 

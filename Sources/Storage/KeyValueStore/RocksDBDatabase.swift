@@ -96,11 +96,15 @@ import Synchronization
     /// to files first. Blocking. The files stay locked until the last reference goes.
     func close() {
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
-        // If something has deleted or emptied the write-ahead log in the meantime, the memtables are the only copy of its commits.
-        if access == .all, !usesWriteAheadLog || (try? RocksDBDirectory.checkLogs(in: path)) == nil {
-            // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.
-            try? flush(mayStallWrites: true)
+        func needsFlush() -> Bool {
+            guard usesWriteAheadLog else { return true }
+            // If something has deleted or emptied the log, the memtables are the only copy of its commits. If the manifest is lost,
+            // a flush would delete the log and record the new tables nowhere.
+            do { try RocksDBDirectory.checkLogs(in: path) } catch { return !error.detail.contains("\(path)/MANIFEST-") }
+            return false
         }
+        // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.
+        if access == .all, needsFlush() { try? flush(mayStallWrites: true) }
         unsafe rocksdb_cancel_all_background_work(handle, 1)
     }
 

@@ -14,7 +14,7 @@ enum RocksDBLogFile {
     private static var blockBytes: Int { 32_768 }
     private static var headerBytes: Int { 7 }
 
-    /// Where RocksDB stops reading without an error: at the end of the file, at a torn record, or at a header of zeros.
+    /// The offset of the first torn record or header of zeros, which RocksDB skips without an error, or else the size of the file.
     /// - Returns: `nil` when the file is missing.
     /// - Throws: `.corruption` for a damaged header that RocksDB would take for such an end.
     static func readableLength(of path: String) throws(KeyValueStoreError) -> Int? {

@@ -22,7 +22,7 @@ import Glibc
         unsafe self.database = database
         unsafe memory = options.isInMemory ? rocksdb_create_mem_env() : nil
         if let memory = unsafe memory { unsafe rocksdb_options_set_env(database, memory) }
-        unsafe fileSystem = options.isInMemory ? nil : crocksdb_file_system_create(database, path, options.usesWriteAheadLog)
+        unsafe fileSystem = options.isInMemory ? nil : crocksdb_file_system_create(database, path, access == .all)
         unsafe Self.configureDatabase(database, options)
         unsafe Self.configureOpenFiles(database, options, access: access)
         unsafe Self.configureTables(database, options, blockCache: blockCache)

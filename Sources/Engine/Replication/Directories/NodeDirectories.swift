@@ -45,8 +45,8 @@ package struct NodeDirectories: Sendable {
         if try survey.judge(supporting: version).doubtsBodies {
             try ObjectDataStore.holdOrphans(in: survey[.bodies].path, fileSystem: fileSystem)
         }
-        // The operator also accepts that a log of the store is missing or too short.
-        if survey[.keyValue].hasAcceptFile {
+        // On a single node, the operator also accepts that a log of the store is missing or too short.
+        if survey[.keyValue].hasAcceptFile, survey.identity == nil {
             try fileSystem.removeAll("\(survey[.keyValue].path)/\(RocksDBFileName.syncedLengths)")
         }
     }

@@ -197,7 +197,8 @@ package final class StateStorage: Sendable {
     }
 
     static func isStoreFile(_ name: String) -> Bool {
-        RocksDBFileName(name) != nil || ["IDENTITY", "LOCK", "LOG"].contains(name) || name.hasPrefix("LOG.old.")
+        RocksDBFileName(name) != nil || ["IDENTITY", "LOCK", "LOG", RocksDBFileName.syncedLengths].contains(name)
+            || name.hasPrefix("LOG.old.")
             || name.hasSuffix(".dbtmp")
     }
 }
