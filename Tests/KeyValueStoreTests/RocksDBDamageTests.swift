@@ -15,7 +15,6 @@ private struct Specimen {
     init(flushed: Bool, lastCommit: WriteDurability = .synced) throws {
         directory = try TemporaryDirectory()
         let live = directory.appending("live")
-        let deadline = ContinuousClock.now + .seconds(120)
         let store = try RocksDBStore(path: live, families: Self.families)
         for index in 0..<20 {
             let transaction = store.makeTransaction()
@@ -27,13 +26,8 @@ private struct Specimen {
             try store.flush()
             store.close()
         }
-        // RocksDB deletes the manifest that it created the store with in the background. Damage to that one would go unnoticed.
-        while try FileManager.default.contentsOfDirectory(atPath: live).count(where: { $0.hasPrefix("MANIFEST") }) > 1 {
-            try #require(ContinuousClock.now < deadline, "the obsolete manifest was not deleted")
-            Thread.sleep(forTimeInterval: 0.01)
-        }
         // Copied while it is open, when not flushed: this is what a crash leaves.
-        try FileManager.default.copyItem(atPath: live, toPath: path)
+        try copyStore(at: live, to: path)
         store.close()
     }
 

@@ -33,7 +33,7 @@ struct RocksDBStoreTests {
 
     /// The files as a crash at this instant would leave them.
     private func crashCopy(_ name: String = "crashed") throws -> String {
-        try FileManager.default.copyItem(atPath: path, toPath: directory.appending(name))
+        try copyStore(at: path, to: directory.appending(name))
         return directory.appending(name)
     }
 
