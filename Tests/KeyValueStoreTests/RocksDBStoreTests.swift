@@ -133,6 +133,8 @@ struct RocksDBStoreTests {
             // The manifest is copied first: what it names later must be there.
             let name = "crashed-\(copies)"
             guard let crashed = try? crashCopy(name),
+                // The copy of this file may be newer than that of the manifest.
+                (try? FileManager.default.removeItem(atPath: "\(crashed)/\(RocksDBFileName.syncedLengths)")) != nil,
                 let copy = try? RocksDBStore(path: crashed, families: families, options: options)
             else { continue }
             opened += 1
