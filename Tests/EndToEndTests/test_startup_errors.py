@@ -143,7 +143,9 @@ def test_a_read_error_does_not_move_a_rejoining_node_to_another_site(own_sites, 
     old.configuration_path.write_text("".join(line for line in lines if not line.strip().startswith("site:")))
     command = [BINARY, "rejoin", "--config", old.configuration_path, "--data-dir", old.data, "--join", new.admin_url]
     command += ["--token-file", cluster.token(site="west", node=new)]
+    identity = (old.data / "IDENTITY").read_bytes()
     for error, count, reason in (errno.EIO, 1, "east"), (errno.ESTALE, 100, "Stale file handle"):
         environment = ENVIRONMENT | failing("open */kv/CURRENT", error, last=count)
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
         assert done.returncode == 1 and "injected:" in done.stderr and reason in done.stderr, done
+        assert (old.data / "IDENTITY").read_bytes() == identity, error
