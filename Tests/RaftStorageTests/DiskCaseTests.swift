@@ -208,7 +208,7 @@ import Testing
         }
         // Reused many times over: numbers have run ahead of the files.
         #expect(log.durableEnd.segment > 20)
-        #expect(try fixture.disk.list(LogFixture.directory).count < 6)
+        #expect(try fixture.disk.list(LogFixture.directory).count { $0.hasSuffix(".log") } < 6)
         fixture.disk.crash()
         #expect(try fixture.open().recovered.lastIndex == LogIndex(40))
     }

@@ -189,6 +189,6 @@ import Testing
         }
         #expect(first > LogIndex(40))
         writer.close()
-        #expect(try fixture.disk.list(LogFixture.directory).count < 10)
+        #expect(try fixture.disk.list(LogFixture.directory).count { $0.hasSuffix(".log") } < 10)
     }
 }

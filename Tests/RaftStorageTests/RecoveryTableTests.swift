@@ -205,6 +205,38 @@ import Testing
         try expect(.wrongSegmentSize, file: fixture.path(2), offset: 16_384)
     }
 
+    @Test("lost-end: a last segment that was deleted, emptied or zeroed is refused, also after a power loss", arguments: 0..<3)
+    func lostSegment(kind: Int) throws {
+        let last = fixture.path(try fill(fixture).durableEnd.segment)
+        fixture.disk.crash()
+        switch kind {
+        case 0: try fixture.disk.unlink(last)
+        case 1: try changeFile(last) { try $0.truncate(to: 0) }
+        default: try fixture.disk.damage(last, at: 0, with: [UInt8](repeating: 0, count: 32_768))
+        }
+        try expect(.lostEnd, file: last, offset: 0)
+    }
+
+    @Test("lost-end: an older copy of the last segment is refused")
+    func olderSegment() throws {
+        let log = try fill(fixture, entryCount: 1)
+        let (older, end) = (try fixture.bytes(1), log.durableEnd)
+        try log.commit(LogBatch(entries: [entry(2)]))
+        try log.seal()
+        try log.commit(LogBatch())
+        try fixture.disk.damage(fixture.path(1), at: 0, with: older)
+        try expect(.lostEnd, file: fixture.path(1), offset: end.offset)
+    }
+
+    @Test("Nothing is acknowledged in a reserve that was deleted or emptied", arguments: [false, true])
+    func lostReserve(isDeleted: Bool) throws {
+        let log = try fill(fixture, entryCount: 1)
+        try changeFile(fixture.path(2)) { try isDeleted ? fixture.disk.unlink($0.path) : $0.truncate(to: 0) }
+        #expect(throws: LogError.self) { for index: UInt64 in 2...8 { try log.commit(LogBatch(entries: [entry(index)])) } }
+        #expect(log.failure?.path == fixture.path(2))
+        #expect(try fixture.open().recovered.lastIndex == log.durableIndex)
+    }
+
     // MARK: Batches
 
     @Test("clean-end: a log that was closed in peace is taken whole, and nothing is cut")

@@ -121,7 +121,7 @@ def write_archive(release: str, kind: str, directory: pathlib.Path, outside: Out
         cluster.close()
     (directory / "contents.json").write_text(json.dumps(recorded, indent=1))
     # The log's segments are mostly zeros.
-    for segment in directory.glob("node-*/data/raft/log/*"):
+    for segment in directory.glob("node-*/data/raft/log/*.log"):
         subprocess.run(["fallocate", "--dig-holes", segment], check=True)
     names = ["contents.json", "backup.snap", *(f"node-{each.number}/data" for each in cluster.nodes)]
     if outside:

@@ -48,7 +48,7 @@ def write_archive(directory: pathlib.Path) -> None:
         node.kill()
         peer.kill()
         concurrent.futures.wait(calls)
-    for segment in directory.glob("node-*/data/raft/log/*"):
+    for segment in directory.glob("node-*/data/raft/log/*.log"):
         subprocess.run(["fallocate", "--dig-holes", segment], check=True)
     subprocess.run(
         ["tar", "--create", "--xz", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--directory", directory,

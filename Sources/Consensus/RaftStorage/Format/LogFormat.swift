@@ -43,6 +43,9 @@ package enum LogFormat {
     /// The opening batch repeats a configuration, which is what bounds it.
     package static let openingByteCountMax = blockByteCount
 
+    /// See `KnownEnd`. It is named like a segment so that every release sets it aside together with the log.
+    package static let knownEndName = "00000000000000000001.end"
+
     package static func segmentName(_ number: UInt64) -> String {
         let digits = String(number)
         return String(repeating: "0", count: nameDigitCount - digits.count) + digits + nameSuffix

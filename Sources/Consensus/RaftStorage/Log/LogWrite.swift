@@ -15,9 +15,11 @@ package struct LogWrite: Sendable {
 
     let buffer: AlignedBuffer
     let chunks: [Chunk]
+    let check: OccasionalStep?
 
     /// Blocks on the disk. An error is final for the log.
     package func perform() throws(FileSystemError) {
+        try check?()
         for chunk in chunks {
             try chunk.synchronizesFirst?.synchronize()
             let bytes = unsafe UnsafeRawBufferPointer(buffer.bytes).part(chunk.start..<chunk.start + chunk.byteCount)
@@ -30,10 +32,12 @@ package struct LogWrite: Sendable {
 package struct LogSynchronization: Sendable {
     /// Nil where writes are durable when they return.
     let file: (any File)?
+    let update: OccasionalStep?
 
     /// Blocks on the disk. An error is final for the log.
     package func perform() throws(FileSystemError) {
         try file?.synchronize()
+        try update?()
     }
 }
 

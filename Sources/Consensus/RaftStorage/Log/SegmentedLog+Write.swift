@@ -36,10 +36,11 @@ extension SegmentedLog {
         precondition(writing == nil, "one write at a time")
         closeBatch()
         guard !chunks.isEmpty, let segment = table.segments.last else { return nil }
+        let end = LogPosition(segment: segment.number, offset: UInt64(segment.end))
         writing = LogMarks(
-            end: LogPosition(segment: segment.number, offset: UInt64(segment.end)), coveredEnd: statedEnd,
+            end: end, coveredEnd: statedEnd,
             lastIndex: table.contents.lastIndex, snapshotIndex: table.contents.snapshot?.index ?? durable.snapshotIndex)
-        let write = LogWrite(buffer: buffer, chunks: chunks)
+        let write = LogWrite(buffer: buffer, chunks: chunks, check: checkOfSegments(upTo: end))
         chunks = []
         buffer = spareBuffer ?? AlignedBuffer(capacity: 1 << 16)
         spareBuffer = nil
@@ -64,7 +65,7 @@ extension SegmentedLog {
             return nil
         }
         synchronizing = written
-        return LogSynchronization(file: segment.isDirect ? nil : segment.writer)
+        return LogSynchronization(file: segment.isDirect ? nil : segment.writer, update: updateOfKnownEnd())
     }
 
     /// - Parameter failure: what `perform` threw.

@@ -19,6 +19,8 @@ package final class SegmentedLog {
     let fileSystem: any FileSystem
 
     var table: LogTable
+    /// Nil if the file could not be created.
+    var knownEnd: KnownEnd?
 
     // Segments that are not in use yet.
     var reserves: [PreparedSegment]

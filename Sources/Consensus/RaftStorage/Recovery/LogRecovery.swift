@@ -44,6 +44,7 @@ struct LogRecovery {
     let settings: LogSettings
     private var report = RecoveryReport()
     private var buffer = AlignedBuffer(capacity: 1)
+    private var knownEnd: LogPosition?
 
     init(directory: String, fileSystem: any FileSystem, identity: LogIdentity, settings: LogSettings) {
         self.directory = directory
@@ -109,6 +110,8 @@ struct LogRecovery {
                 if name.hasSuffix(suffix), LogFormat.segmentNumber(String(name.dropLast(suffix.count))) != nil {
                     note(.unfinishedReserve, name, 0)
                     try fileSystem.unlink(path(name))
+                } else if name == LogFormat.knownEndName {
+                    knownEnd = try KnownEnd(file: fileSystem.open(path(name), .read), identity: identity).read()
                 } else if name != "MARK", !name.hasPrefix("superseded-") {
                     // The mark says which node the directory belongs to, and a promotion sets the old log aside here
                     // (docs/formats/identity.md).
@@ -182,6 +185,12 @@ struct LogRecovery {
             throw isHeader
                 ? LogRefusal(.damagedHeader, file: ahead?.name ?? name, offset: 0, "the segment's header is damaged")
                 : damage(name, end)
+        }
+        if let knownEnd, knownEnd > position, !settings.acceptsLostEnd {
+            throw LogRefusal(
+                .lostEnd, file: LogFormat.segmentName(knownEnd.segment),
+                offset: knownEnd.segment == segment.number ? position.offset : 0,
+                "the segment was durable up to byte \(knownEnd.offset), but has been deleted, emptied or overwritten")
         }
         let isOpening = end == LogFormat.blockByteCount
         guard cutEnd > end || aheadEnd > 0 || isOpening else {
@@ -284,10 +293,12 @@ struct LogRecovery {
                 try ReservePlan.open(path(fact.name), number: next, byteCount: Int(fact.byteCount), in: fileSystem))
             next += 1
         }
+        let endFile = try openKnownEnd(isNewLog: replay.table.segments.isEmpty)
         try fileSystem.synchronizeDirectory(directory)
         let log = SegmentedLog(
             directory: directory, fileSystem: fileSystem, identity: identity, settings: settings, table: replay.table,
             reserves: prepared, nextReserveNumber: next, nextSequence: replay.nextSequence ?? 1)
+        log.knownEnd = endFile
         for fact in leftovers {
             note(.leftover, fact.name, 0)
             // Without a header that names its log it is deleted, not reused.
@@ -303,6 +314,16 @@ struct LogRecovery {
         report.segmentCount = log.segmentCount
         report.byteCount = log.byteCount
         return (log, try log.recovered(report))
+    }
+
+    /// - Returns: nil if there is none and none can be made: the disk is full, or the log is only being read.
+    private func openKnownEnd(isNewLog: Bool) throws(FileSystemError) -> KnownEnd? {
+        let path = path(LogFormat.knownEndName)
+        if isNewLog { try fileSystem.removeAll(path) }
+        do { return KnownEnd(file: try fileSystem.open(path, .createIfMissing), identity: identity) } catch {
+            guard error.code == .noSpace || error.code == .notFound else { throw error }
+            return nil
+        }
     }
 
     private func path(_ name: String) -> String { directory + "/" + name }

@@ -22,6 +22,7 @@ package enum RecoveryFinding: String, Sendable, Hashable, CaseIterable {
     case tornTail = "torn-tail"
     case tornOpening = "torn-opening"
     case damage = "damage"
+    case lostEnd = "lost-end"
     case brokenSequence = "broken-sequence"
     case malformedBatch = "malformed-batch"
     case unknownRecord = "unknown-record"
@@ -55,7 +56,7 @@ package enum RecoveryFinding: String, Sendable, Hashable, CaseIterable {
         case .logMissing, .unknownVersion, .wrongCluster, .wrongGroup, .wrongNode, .misnamedSegment, .missingSegment,
             .damagedHeader, .wrongSegmentSize, .damage, .brokenSequence, .malformedBatch, .unknownRecord, .misplacedOpening,
             .indexGap, .termBackwards, .termBeyondHardState, .hardStateBackwards, .hardStateBeyondLog, .truncationOfCommitted,
-            .truncationElsewhere, .snapshotContradiction, .malformedRecord:
+            .truncationElsewhere, .snapshotContradiction, .malformedRecord, .lostEnd:
             .refuse
         }
     }

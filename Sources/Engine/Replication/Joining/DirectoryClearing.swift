@@ -32,7 +32,7 @@ package enum DirectoryClearing {
         case .data: return false
         case .keyValue: return StateStorage.ownsKeyValueEntry(named: stem)
         case .bodies: return ObjectDataStore.ownsRootEntry(named: stem)
-        case .log: return LogFormat.segmentNumber(stem) != nil
+        case .log: return LogFormat.segmentNumber(stem) != nil || stem == LogFormat.knownEndName
         case .snapshots: return StoredSnapshot.isDirectoryName(stem) || ["incoming", "taking", "restoring"].contains(stem)
         }
     }
