@@ -1,9 +1,11 @@
-"""A node notices when its store's logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
+"""A node notices when its logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
 
+import shutil
 import subprocess
 
 import pytest
 from support.bodies import get, put
+from support.cluster import BINARY, ENVIRONMENT, wait_until
 from test_specification import is_refused, restart
 from test_startup_errors import OBJECTS, fill, is_whole, make
 
@@ -94,3 +96,46 @@ def test_an_unusable_record_of_lengths_is_replaced(own_cluster, kind):
     node.kill()
     newest(node).unlink()
     assert is_refused(node)
+
+
+def offline(node, *arguments):
+    command = [BINARY, *arguments, "--config", node.configuration_path, "--data-dir", node.data]
+    return subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=120, check=False)
+
+
+def salvage(node, path):
+    """Follows the manual for a cluster that has lost its logs."""
+    backup = ["snapshot", "create", "--with-data", "--path", path]
+    assert is_refused(node) and offline(node, *backup).returncode == 1
+    (node.data / "raft/log/ACCEPT").touch()
+    assert is_refused(node)
+    done = offline(node, *backup)
+    assert done.returncode == 0 and "may be missing" in done.stdout + done.stderr, done
+    shutil.rmtree(node.data)
+    assert offline(node, "restore", "--from", path).returncode == 0
+
+
+def test_a_node_stops_when_its_raft_log_is_deleted_and_its_state_can_be_saved(own_cluster, tmp_path):
+    node = fill(make(own_cluster, "replicated"))
+    assert is_whole(node)
+    for segment in node.data.glob("raft/log/*.log"):
+        segment.unlink()
+    is_acknowledged = put(node, "/files/later", b"later").status == 200
+    wait_until(lambda: "has deleted or truncated" in node.log(), 60, "the node notices")
+    node.stop()
+    salvage(node, tmp_path / "saved.snap")
+    assert is_whole(node) and (not is_acknowledged or get(node, "/files/later").body == b"later")
+
+
+def test_an_older_copy_of_the_last_segment_is_refused(own_cluster, tmp_path):
+    node = fill(make(own_cluster, "replicated"))
+    segment = min(node.data.glob("raft/log/*.log"))
+    older = segment.read_bytes()
+    restart(node)
+    for number in range(20):
+        assert put(node, f"/files/{number}", bytes(100_000)).status == 200
+    node.kill()
+    segment.write_bytes(older)
+    assert is_refused(node) and "(lost-end)" in node.log()
+    salvage(node, tmp_path / "saved.snap")
+    assert is_whole(node)

@@ -15,7 +15,8 @@ struct FormerState {
     let genesis: Genesis
     let machine: ReplicatedStateMachine
     let store: RocksDBStore
-    let log: SegmentedLog
+    /// Nil if it is damaged, and the caller has accepted that.
+    let log: SegmentedLog?
     let stored: StoredLog
     /// The last entry that the node knew as committed.
     let committed: LogIndex
@@ -63,7 +64,7 @@ struct FormerState {
     /// - Parameter shelf: the name of the folders that were set aside. Without one, the caller holds the data directory's lock.
     /// - Returns: nil if there is no state.
     static func open(
-        _ node: RaftNodeConfiguration, of identity: NodeIdentity, shelf: String? = nil
+        _ node: RaftNodeConfiguration, of identity: NodeIdentity, shelf: String? = nil, acceptsDamagedLog: Bool = false
     ) throws -> FormerState? {
         let (fileSystem, suffix) = (node.fileSystem, shelf.map { "/\($0)" } ?? "")
         var source = node
@@ -102,7 +103,16 @@ struct FormerState {
         source.fileSystem = UnchangingFileSystem(base: fileSystem)
         source.log.reserveCountMin = 0
         source.log.reserveCountMax = 0
-        let (log, recovered) = try source.openLog(of: identity, isExpected: true)
+        source.log.acceptsLostEnd = acceptsDamagedLog
+        let (log, recovered): (SegmentedLog, RecoveredLog)
+        do {
+            (log, recovered) = try source.openLog(of: identity, isExpected: true)
+        } catch RaftNodeError.log(.refused) where acceptsDamagedLog {
+            state = FormerState(
+                genesis: genesis, machine: replay.machine, store: replay.store, log: nil, stored: StoredLog(behind: start.mark),
+                committed: start.applied, folder: folder)
+            return state
+        }
         var stored = recovered.stored(applied: start.applied)
         // After an interrupted installation of a snapshot, the log is that of the previous state.
         if case .restart(let mark) = try ReplicaStart.repair(stored: stored, state: start, installed: start.applied) {

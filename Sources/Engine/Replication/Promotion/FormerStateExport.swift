@@ -44,7 +44,8 @@ package struct FormerStateExport: Sendable {
             throw RaftNodeError.promotion(
                 "the node is moving between two clusters. Repeat `rejoin` or start it, and then try again")
         }
-        guard let state = try FormerState.open(node, of: contents.identity, shelf: shelf) else {
+        let isAccepted = try node.fileSystem.exists("\(node.logDirectory)/\(NodeDirectories.acceptName)")
+        guard let state = try FormerState.open(node, of: contents.identity, shelf: shelf, acceptsDamagedLog: isAccepted) else {
             throw RaftNodeError.promotion(
                 shelf.map { "\($0) holds no state: the node had none, or founded the next cluster with it" }
                     ?? "the node has no state of its current cluster yet. \(choices)")
@@ -53,6 +54,10 @@ package struct FormerStateExport: Sendable {
         let file = try await write(state, request, program: program)
 
         var notes: [String] = []
+        if isAccepted {
+            let use = state.log == nil ? "is damaged and was not used" : "was accepted as it is"
+            notes.append("The log \(use). Acknowledged writes after entry \(state.machine.appliedIndex) may be missing.")
+        }
         if state.committed < state.machine.appliedIndex {
             notes.append("The entries after \(state.committed) may be writes that were never acknowledged.")
         }

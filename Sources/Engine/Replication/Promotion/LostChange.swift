@@ -81,7 +81,7 @@ extension FormerState {
 
     /// By the offsets of their positions.
     private func requests(at index: LogIndex) -> [UInt32: MetadataChange] {
-        guard index > stored.baseIndex, let entry = try? log.entries(from: index, through: index, byteCountMax: 1).first,
+        guard index > stored.baseIndex, let entry = try? log?.entries(from: index, through: index, byteCountMax: 1).first,
             case .operation(let command)? = try? Command(decoding: entry.payload),
             let operation = try? MetadataOperation(decoding: command.operation.span)
         else { return [:] }
