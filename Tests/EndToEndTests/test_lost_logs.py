@@ -127,15 +127,16 @@ def test_a_node_stops_when_its_raft_log_is_deleted_and_its_state_can_be_saved(ow
     assert is_whole(node) and (not is_acknowledged or get(node, "/files/later").body == b"later")
 
 
-def test_an_older_copy_of_the_last_segment_is_refused(own_cluster, tmp_path):
+@pytest.mark.parametrize("ending", ["kill", "stop"])
+def test_an_older_copy_of_the_last_segment_is_refused(own_cluster, tmp_path, ending):
     node = fill(make(own_cluster, "replicated"))
     segment = min(node.data.glob("raft/log/*.log"))
     older = segment.read_bytes()
     restart(node)
     for number in range(20):
         assert put(node, f"/files/{number}", bytes(100_000)).status == 200
-    node.kill()
+    getattr(node, ending)()
     segment.write_bytes(older)
     assert is_refused(node) and "(lost-end)" in node.log()
     salvage(node, tmp_path / "saved.snap")
-    assert is_whole(node)
+    assert is_whole(node) and (ending == "kill" or get(node, "/files/19").status == 200)

@@ -217,6 +217,15 @@ import Testing
         try expect(.lostEnd, file: last, offset: 0)
     }
 
+    @Test("What is left between two lost ends can be read on request")
+    func remains() throws {
+        var fixture = fixture
+        let last = try fill(fixture).durableEnd.segment
+        for number in [1, last] { try fixture.disk.unlink(fixture.path(number)) }
+        fixture.settings.acceptsLostEnd = true
+        #expect(try fixture.open().log.allEntries().map(\.index.rawValue) == Array(6...11))
+    }
+
     @Test("lost-end: an older copy of the last segment is refused")
     func olderSegment() throws {
         let log = try fill(fixture, entryCount: 1)

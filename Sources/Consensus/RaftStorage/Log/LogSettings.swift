@@ -13,7 +13,7 @@ package struct LogSettings: Sendable {
     /// More bytes than `RaftSettings.cacheByteCountMax` are of no use.
     package var newestEntryCountMax = 65_536
     package var newestByteCountMax = 32 << 20
-    /// Opens a log that has lost its end. This is only for saving what is left: a node must not vote with such a log.
+    /// Opens a log that has lost either end. This is only for saving what is left: a node must not vote with such a log.
     package var acceptsLostEnd = false
 
     package init() {}

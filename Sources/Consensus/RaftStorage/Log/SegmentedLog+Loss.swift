@@ -29,7 +29,8 @@ extension SegmentedLog {
         // The newest batch is left out: it may be a seal, whose loss does no harm.
         let openingEnd = LogPosition(segment: written.end.segment, offset: UInt64(2 * LogFormat.blockByteCount))
         let position = max(written.coveredEnd, openingEnd)
-        let isNewSegment = written.end.segment != durable.end.segment
+        // Nothing is covered before the first write since the log was opened.
+        let isNewSegment = written.end.segment != durable.end.segment || durable.coveredEnd.segment == 0
         return { () throws(FileSystemError) in try knownEnd.write(position, isDurable: isNewSegment) }
     }
 

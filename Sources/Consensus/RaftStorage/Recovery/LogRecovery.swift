@@ -83,7 +83,7 @@ struct LogRecovery {
         } else if live.isEmpty, let first = ahead.first {
             try examineBeginning(first, expecting)
         }
-        if let gap = survey.gap, let first = replay.table.segments.first,
+        if let gap = survey.gap, let first = replay.table.segments.first, !settings.acceptsLostEnd,
             first.baseIndex > replay.table.contents.snapshot?.index ?? LogIndex.zero
         {
             throw gap

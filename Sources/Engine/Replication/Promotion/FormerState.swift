@@ -104,10 +104,11 @@ struct FormerState {
         source.log.reserveCountMin = 0
         source.log.reserveCountMax = 0
         source.log.acceptsLostEnd = acceptsDamagedLog
-        let (log, recovered): (SegmentedLog, RecoveredLog)
-        do {
-            (log, recovered) = try source.openLog(of: identity, isExpected: true)
-        } catch RaftNodeError.log(.refused) where acceptsDamagedLog {
+        var opened: (log: SegmentedLog, recovered: RecoveredLog)?
+        do { opened = try source.openLog(of: identity, isExpected: true) } catch {
+            guard acceptsDamagedLog, case RaftNodeError.log(.refused) = error else { throw error }
+        }
+        guard let (log, recovered) = opened, !acceptsDamagedLog || recovered.baseIndex <= start.applied else {
             state = FormerState(
                 genesis: genesis, machine: replay.machine, store: replay.store, log: nil, stored: StoredLog(behind: start.mark),
                 committed: start.applied, folder: folder)
