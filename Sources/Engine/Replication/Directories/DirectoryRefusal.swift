@@ -54,7 +54,8 @@ package struct DirectoryRefusal: Error, Hashable, Sendable, CustomStringConverti
         let accept = "create the empty file \(path)/\(NodeDirectories.acceptName) and start again"
         switch (part, isReplica) {
         case (.data, true), (.keyValue, true), (.log, _):
-            return "If the original is lost, replace this node with one that has a new id and empty directories"
+            return "If the original is lost, replace this node with one that has a new id and empty directories. "
+                + "Keep the old directories unless most voters are intact"
         case (.bodies, true): return "If the original is lost, \(accept): the node will fetch its large objects from its peers"
         case (.snapshots, _): return "If the original is lost, empty the directory, \(accept)"
         case (.data, false): return "If the original is lost, \(accept): users' keys require the master key that it contained"
