@@ -433,7 +433,7 @@ import Testing
             .wrongGroup,
             .wrongNode, .misnamedSegment, .missingSegment, .damagedHeader, .wrongSegmentSize, .cleanEnd, .tornTail,
             .tornOpening,
-            .damage, .brokenSequence, .malformedBatch,
+            .damage, .lostEnd, .brokenSequence, .malformedBatch,
         ]
         #expect(named.union(Self.contradictingRecords.map(\.0)) == Set(RecoveryFinding.allCases))
     }

@@ -13,7 +13,7 @@ extension SegmentedLog {
         return { [fileSystem] () throws(FileSystemError) in
             for (path, byteCount) in files {
                 do throws(FileSystemError) {
-                    if try fileSystem.status(path).byteCount == byteCount { continue }
+                    if try fileSystem.status(path).byteCount >= byteCount { continue }
                 } catch {
                     guard error.code == .notFound else { continue }
                 }
