@@ -36,16 +36,74 @@ def test_a_log_that_has_lost_records_is_refused(own_cluster, engine, name):
     assert is_whole(node)
 
 
-@pytest.mark.parametrize("kind", ["deleted", "emptied"])
-def test_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind):
+def copies(node, *patterns):
+    return {file: file.read_bytes() for pattern in patterns for file in node.data.glob(pattern)}
+
+
+def replace(files):
+    """Renames copies over the files, as rsync does."""
+    for file, content in files.items():
+        temporary = file.with_name(".copy")
+        temporary.write_bytes(content)
+        temporary.rename(file)
+
+
+@pytest.mark.parametrize("ending", ["kill", "stop"])
+@pytest.mark.parametrize("kind", ["deleted", "emptied", "replaced"])
+def test_the_next_write_or_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind, ending):
     node = make(own_cluster)
     restart(node)
+    log, older = newest(node), copies(node, "metadata/kv/*.log", "metadata/kv/SYNCED")
     for path, body in {"/files": b"", **OBJECTS}.items():
         assert put(node, path, body).status == 200
-    DAMAGES[kind](newest(node), b"")
-    assert put(node, "/files/later", b"later").status == 200
+    if kind == "replaced":
+        replace(older)
+    else:
+        DAMAGES[kind](log, b"")
+    if ending == "kill":
+        assert put(node, "/files/later", b"later").status == 200
+        wait_until(lambda: f"truncated {log}" in node.log(), 60, "the node reports the loss")
+        entry = (2 * int(log.stem)).to_bytes(8, "little")
+        wait_until(lambda: entry not in newest(node, "SYNCED").read_bytes() and not log.exists(), 60, "the store drops the log")
+    getattr(node, ending)()
+    assert is_whole(node) and (ending == "stop" or get(node, "/files/later").body == b"later")
+
+
+@pytest.mark.parametrize("is_complete", [True, False])
+def test_nothing_is_acknowledged_after_copies_have_replaced_the_store(own_cluster, is_complete):
+    node = fill(make(own_cluster))
+    assert is_whole(node)
+    files = copies(node, "metadata/kv/*.log", "metadata/kv/MANIFEST-*", "metadata/kv/SYNCED")
+    assert is_complete or put(node, "/files/between", b"between").status == 200
+    replace(files)
+    assert put(node, "/files/later", b"later").status >= 500
+    assert all(get(node, path).body == body for path, body in OBJECTS.items())
+    node.kill()
+    assert is_whole(node) if is_complete else is_refused(node)
+
+
+def test_nothing_is_acknowledged_after_copies_have_replaced_the_raft_log(own_cluster):
+    node = fill(make(own_cluster, "replicated"))
+    assert is_whole(node)
+    files = copies(node, "raft/log/*.log", "raft/log/*.end")
+    assert put(node, "/files/between", b"between").status == 200
+    replace(dict(sorted(files.items())))
+    assert put(node, "/files/later", b"later").status >= 500
+    node.kill()
+    assert is_refused(node) and "(lost-end)" in node.log()
+
+
+def test_the_loss_of_a_manifests_records_cannot_be_accepted(own_cluster):
+    node = fill(make(own_cluster))
+    assert is_whole(node)
     node.stop()
-    assert is_whole(node) and get(node, "/files/later").body == b"later"
+    manifest = newest(node, "MANIFEST-*")
+    intact = manifest.read_bytes()
+    manifest.write_bytes(intact[:-1])
+    (node.data / "metadata/kv/ACCEPT").touch()
+    assert is_refused(node) and f"{manifest} is damaged" in node.log()
+    manifest.write_bytes(intact)
+    assert is_whole(node)
 
 
 def test_a_clean_stop_keeps_the_log_if_the_manifest_is_lost(own_cluster, tmp_path):
@@ -120,11 +178,11 @@ def test_a_node_stops_when_its_raft_log_is_deleted_and_its_state_can_be_saved(ow
     assert is_whole(node)
     for segment in node.data.glob("raft/log/*.log"):
         segment.unlink()
-    is_acknowledged = put(node, "/files/later", b"later").status == 200
-    wait_until(lambda: "has deleted or truncated" in node.log(), 60, "the node notices")
+    assert put(node, "/files/later", b"later").status >= 500
+    wait_until(lambda: "has deleted, replaced or truncated" in node.log(), 60, "the node notices")
     node.stop()
     salvage(node, tmp_path / "saved.snap")
-    assert is_whole(node) and (not is_acknowledged or get(node, "/files/later").body == b"later")
+    assert is_whole(node)
 
 
 @pytest.mark.parametrize("ending", ["kill", "stop"])

@@ -112,6 +112,7 @@ private final class SlowDisk: FileSystem {
         func startWriteback(from offset: UInt64, byteCount: UInt64) { file.startWriteback(from: offset, byteCount: byteCount) }
         func truncate(to byteCount: UInt64) throws(FileSystemError) { try file.truncate(to: byteCount) }
         func byteCount() throws(FileSystemError) -> UInt64 { try file.byteCount() }
+        func isLost(byteCountMin: Int) -> Bool { file.isLost(byteCountMin: byteCountMin) }
         func lock() throws(FileSystemError) { try file.lock() }
     }
 }

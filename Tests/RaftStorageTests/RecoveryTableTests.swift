@@ -246,6 +246,19 @@ import Testing
         #expect(try fixture.open().recovered.lastIndex == log.durableIndex)
     }
 
+    @Test("Copies that replace the files stop the log, and open only if complete", arguments: [false, true])
+    func replacedFiles(isComplete: Bool) throws {
+        let log = try fill(fixture, entryCount: 1)
+        let paths = [fixture.path(1), String(fixture.path(1).dropLast(3)) + "end"]
+        let copies = try paths.map { try fixture.disk.readFile($0, byteCountMax: .max) }
+        let end = log.durableEnd
+        if !isComplete { try log.commit(LogBatch(entries: [entry(2)])) }
+        for (path, bytes) in zip(paths, copies) { try fixture.disk.replaceFile(path, in: "/", with: bytes) }
+        #expect(throws: LogError.self) { try log.commit(LogBatch(entries: [entry(isComplete ? 2 : 3)])) }
+        guard isComplete else { return try expect(.lostEnd, file: fixture.path(1), offset: end.offset) }
+        #expect(try fixture.open().recovered.lastIndex == log.durableIndex)
+    }
+
     // MARK: Batches
 
     @Test("clean-end: a log that was closed in peace is taken whole, and nothing is cut")

@@ -52,6 +52,8 @@ package protocol File: AnyObject, Sendable {
     func startReadahead(from offset: UInt64, byteCount: UInt64)
     func truncate(to byteCount: UInt64) throws(FileSystemError)
     func byteCount() throws(FileSystemError) -> UInt64
+    /// Whether `path` is known to lead to no file or to another one, or the file to have fewer bytes than this.
+    func isLost(byteCountMin: Int) -> Bool
     /// Takes the file's exclusive lock for as long as this handle is open.
     /// - Throws: `.locked` if another handle has it, in this process or another.
     func lock() throws(FileSystemError)

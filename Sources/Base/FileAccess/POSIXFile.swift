@@ -101,6 +101,13 @@ final class POSIXFile: File {
         return UInt64(clamping: status.st_size)
     }
 
+    func isLost(byteCountMin: Int) -> Bool {
+        var (named, own) = (stat(), stat())
+        guard unsafe stat(path, &named) == 0 else { return errno == ENOENT }
+        guard unsafe fstat(descriptor, &own) == 0 else { return false }
+        return named.st_ino != own.st_ino || named.st_dev != own.st_dev || own.st_size < byteCountMin
+    }
+
     func lock() throws(FileSystemError) {
         _ = try retried("flock", path) { flock(descriptor, LOCK_EX | LOCK_NB) }
     }

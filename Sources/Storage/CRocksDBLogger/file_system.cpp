@@ -7,9 +7,11 @@
 #include <rocksdb/options.h>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <bit>
 #include <cerrno>
 #include <cstdlib>
@@ -27,15 +29,32 @@ struct rocksdb_options_t {
     rocksdb::Options rep;
 };
 
-struct crocksdb_file_system {
-    std::unique_ptr<rocksdb::Env> env;
-};
-
 namespace {
 
 using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
+
+// The file that a path led to when we opened it.
+class OpenedFile {
+  public:
+    explicit OpenedFile(const std::string &path = "") : path(path), isKnown(stat(path.c_str(), &opened) == 0) {}
+
+    // Whether something has deleted it, replaced it, or cut it to less than this length. One answer is not enough to say so.
+    bool isLost(uint64_t length = 0) const { return isKnown && seemsLost(length) && seemsLost(length); }
+    std::string loss() const { return "something has deleted, replaced or truncated " + path; }
+
+  private:
+    bool seemsLost(uint64_t length) const {
+        struct stat now;
+        if (stat(path.c_str(), &now) != 0) return errno == ENOENT;
+        return now.st_ino != opened.st_ino || now.st_dev != opened.st_dev || uint64_t(now.st_size) < length;
+    }
+
+    std::string path;
+    struct stat opened = {};
+    bool isKnown;
+};
 
 // The file may claim less than is on the disk, but never more. So a length is written after the sync that it reports, and needs no
 // sync of its own, while an entry is durably removed before its log is deleted. If the file cannot be updated, it is removed.
@@ -69,6 +88,12 @@ class SyncedLengths {
         if (isKept) save(!known);
     }
 
+    // For when this file may have been deleted, or replaced by an older copy.
+    void rewrite() {
+        const std::lock_guard lock(mutex);
+        if (isKept) save(true);
+    }
+
     // Returns false if the disk may still have the entry.
     bool forget(uint64_t file) {
         const std::lock_guard lock(mutex);
@@ -96,8 +121,10 @@ class SyncedLengths {
 
     // Returns whether the file is now up to date or gone.
     bool save(bool isDurable) {
-        if (descriptor < 0) {
+        if (descriptor < 0 || (isDurable && opened.isLost())) {
+            if (descriptor >= 0) close(descriptor);
             descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
+            opened = OpenedFile(path);
             isDurable = true;
         }
         contents.checksum = cchecksum_crc32c(0, &contents.layout, sizeof contents - sizeof contents.checksum);
@@ -120,31 +147,66 @@ class SyncedLengths {
     const std::string directory, path;
     std::mutex mutex;
     int descriptor = -1, directoryDescriptor = -1;
+    OpenedFile opened;
     bool isKept = false;
+};
+
+// What the logs and manifests of one store share.
+struct Tracking {
+    explicit Tracking(const std::string &directory) : lengths(directory) {}
+
+    SyncedLengths lengths;
+    std::shared_ptr<rocksdb::Logger> logger;
+    std::atomic<bool> needsFlush = false;
+    std::mutex manifestMutex;
+    OpenedFile manifest;
 };
 
 // A write-ahead log or a manifest. We never sync one during a write, so each synced length is the end of a record.
 class TrackedFile final : public rocksdb::FSWritableFileOwnerWrapper {
   public:
-    TrackedFile(std::unique_ptr<rocksdb::FSWritableFile> plain, uint64_t file, SyncedLengths &lengths)
-        : FSWritableFileOwnerWrapper(std::move(plain)), file(file), lengths(lengths) {}
+    TrackedFile(std::unique_ptr<rocksdb::FSWritableFile> plain, const std::string &path, uint64_t file, Tracking &store)
+        : FSWritableFileOwnerWrapper(std::move(plain)), opened(path), file(file), store(store) {
+        const std::lock_guard lock(store.manifestMutex);
+        if (isManifest()) store.manifest = opened;
+    }
+
+    // RocksDB calls the other overload only with `checksum_handoff_file_types`.
+    using FSWritableFileOwnerWrapper::Append;
+
+    // The check comes first, because a write makes a truncated file long again.
+    IOStatus Append(const rocksdb::Slice &data, const IOOptions &options, IODebugContext *context) override {
+        if (!isLost && opened.isLost(GetFileSize(options, context))) {
+            store.lengths.rewrite();
+            // A flush saves the commits of a lost log, unless the manifest that would record it is lost too.
+            const std::lock_guard lock(store.manifestMutex);
+            if (isManifest() || store.manifest.isLost()) return IOStatus::IOError(store.manifest.loss());
+            rocksdb::Error(store.logger, "%s; saving its writes from memory", opened.loss().c_str());
+            store.needsFlush = isLost = true;
+        }
+        return target()->Append(data, options, context);
+    }
 
     IOStatus Sync(const IOOptions &options, IODebugContext *context) override {
         const uint64_t length = GetFileSize(options, context);
         IOStatus status = target()->Sync(options, context);
-        if (status.ok() && length > 0) lengths.record(file, length);
+        if (status.ok() && length > 0) store.lengths.record(file, length);
         return status;
     }
 
   private:
+    bool isManifest() const { return file % 2 == 1; }
+
+    const OpenedFile opened;
     const uint64_t file;
-    SyncedLengths &lengths;
+    Tracking &store;
+    bool isLost = false;
 };
 
+// A store that is opened for reading creates, renames and deletes nothing, so it leaves SYNCED alone.
 class StoreFileSystem final : public rocksdb::FileSystemWrapper {
   public:
-    StoreFileSystem(const std::string &directory, bool tracksLengths)
-        : FileSystemWrapper(Default()), directory(directory), tracksLengths(tracksLengths), lengths(directory) {}
+    StoreFileSystem(const std::string &directory, Tracking &store) : FileSystemWrapper(Default()), directory(directory), store(store) {}
 
     const char *Name() const override { return "StoreFileSystem"; }
 
@@ -160,19 +222,19 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
         IODebugContext *context) override {
         IOStatus status = target()->NewWritableFile(path, options, result, context);
         const uint64_t file = trackedFile(path);
-        if (status.ok() && file) *result = std::make_unique<TrackedFile>(std::move(*result), file, lengths);
+        if (status.ok() && file) *result = std::make_unique<TrackedFile>(std::move(*result), path, file, store);
         return status;
     }
 
     IOStatus RenameFile(const std::string &from, const std::string &to, const IOOptions &options, IODebugContext *context) override {
         IOStatus status = target()->RenameFile(from, to, options, context);
-        if (status.ok() && tracksLengths && to == directory / "CURRENT") lengths.takeOver();
+        if (status.ok() && to == directory / "CURRENT") store.lengths.takeOver();
         return status;
     }
 
     IOStatus DeleteFile(const std::string &path, const IOOptions &options, IODebugContext *context) override {
         const uint64_t file = trackedFile(path);
-        if (file && !lengths.forget(file)) return IOStatus::IOError("While updating SYNCED to delete " + path);
+        if (file && !store.lengths.forget(file)) return IOStatus::IOError("While updating SYNCED to delete " + path);
         return target()->DeleteFile(path, options, context);
     }
 
@@ -180,22 +242,36 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
     // The file's id in SYNCED, or 0 for other files, including those of a checkpoint.
     uint64_t trackedFile(const std::filesystem::path &path) const {
         const std::string name = path.filename(), manifest = "MANIFEST-";
-        if (!tracksLengths || path != directory / name) return 0;
+        if (path != directory / name) return 0;
         if (name.starts_with(manifest)) return 2 * std::strtoull(name.c_str() + manifest.size(), nullptr, 10) + 1;
         return name.ends_with(".log") ? 2 * std::strtoull(name.c_str(), nullptr, 10) : 0;
     }
 
     const std::filesystem::path directory;
-    const bool tracksLengths;
-    SyncedLengths lengths;
+    Tracking &store;
 };
 
 }  // namespace
 
-crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory, bool tracks_lengths) {
-    auto env = rocksdb::NewCompositeEnv(std::make_shared<StoreFileSystem>(directory, tracks_lengths));
-    options->rep.env = env.get();
-    return new crocksdb_file_system{std::move(env)};
+struct crocksdb_file_system {
+    Tracking store;
+    std::unique_ptr<rocksdb::Env> env;
+};
+
+crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory) {
+    auto *const made = new crocksdb_file_system{Tracking(directory), nullptr};
+    made->store.logger = options->rep.info_log;
+    made->env = rocksdb::NewCompositeEnv(std::make_shared<StoreFileSystem>(directory, made->store));
+    options->rep.env = made->env.get();
+    return made;
+}
+
+bool crocksdb_file_system_take_lost_log(crocksdb_file_system *file_system) {
+    return file_system && file_system->store.needsFlush.exchange(false);
+}
+
+void crocksdb_file_system_save_lengths(crocksdb_file_system *file_system) {
+    if (file_system) file_system->store.lengths.rewrite();
 }
 
 void crocksdb_file_system_destroy(crocksdb_file_system *file_system) { delete file_system; }

@@ -34,6 +34,7 @@ extension RocksDBDatabase {
         try unsafe write(batch, synced: synced, mayWait: mayWait)
         for sample in samples { runHints[sample.family]?.add(sample.key, from: .deletion) }
         if synced && !usesWriteAheadLog { try flush() }
+        if usesWriteAheadLog, unsafe crocksdb_file_system_take_lost_log(fileSystem) { try flush(mayStallWrites: true) }
     }
 
     private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {

@@ -38,6 +38,7 @@ import Synchronization
 
     var isClosed: Bool { closed.load(ordering: .acquiring) }
     var blockCache: OpaquePointer { unsafe native.blockCache }
+    var fileSystem: OpaquePointer? { unsafe native.fileSystem }
 
     static let defaultFamilyName = "default"
 
@@ -98,10 +99,10 @@ import Synchronization
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
         func needsFlush() -> Bool {
             guard usesWriteAheadLog else { return true }
+            unsafe crocksdb_file_system_save_lengths(fileSystem)
             // If something has deleted or emptied the log, the memtables are the only copy of its commits. If the manifest is lost,
             // a flush would delete the log and record the new tables nowhere.
-            do { try RocksDBDirectory.checkLogs(in: path) } catch { return !error.detail.contains("\(path)/MANIFEST-") }
-            return false
+            return (try? RocksDBDirectory.checkLogs(in: path)) == nil && (try? RocksDBStore.checkManifests(in: path)) != nil
         }
         // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.
         if access == .all, needsFlush() { try? flush(mayStallWrites: true) }

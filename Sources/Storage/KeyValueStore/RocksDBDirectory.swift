@@ -37,10 +37,10 @@ enum RocksDBDirectory {
     }
 
     /// Refuses write-ahead logs and manifests of which RocksDB would silently read only a part. Manifests come first.
-    static func checkLogs(in path: String) throws(KeyValueStoreError) {
+    static func checkLogs(in path: String, prefix: String = "") throws(KeyValueStoreError) {
         let synced = try RocksDBSyncedLengths.load(in: path)
         let present = try entries(of: path).filter { $0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-") }
-        for name in Set(present).union(synced.keys).sorted(by: >) {
+        for name in Set(present).union(synced.keys).sorted(by: >) where name.hasPrefix(prefix) {
             let file = "\(path)/\(name)"
             let length = try RocksDBLogFile.readableLength(of: file)
             // If the store is open, it may just have deleted the file.

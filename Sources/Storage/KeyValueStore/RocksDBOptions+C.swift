@@ -13,7 +13,7 @@ import Glibc
     /// Holds the files of a store in memory.
     private let memory: OpaquePointer?
     /// Nil for a store in memory.
-    private let fileSystem: OpaquePointer?
+    let fileSystem: OpaquePointer?
 
     init(_ options: RocksDBOptions, path: String, families: [ColumnFamily], access: RocksDBAccess) {
         let blockCache = unsafe Self.makeCache(byteCount: options.blockCacheBytes)
@@ -22,8 +22,8 @@ import Glibc
         unsafe self.database = database
         unsafe memory = options.isInMemory ? rocksdb_create_mem_env() : nil
         if let memory = unsafe memory { unsafe rocksdb_options_set_env(database, memory) }
-        unsafe fileSystem = options.isInMemory ? nil : crocksdb_file_system_create(database, path, access == .all)
         unsafe Self.configureDatabase(database, options)
+        unsafe fileSystem = options.isInMemory ? nil : crocksdb_file_system_create(database, path)
         unsafe Self.configureOpenFiles(database, options, access: access)
         unsafe Self.configureTables(database, options, blockCache: blockCache)
         unsafe self.families = families.map { family in

@@ -83,6 +83,11 @@ package final class RocksDBStore: KeyValueStore {
         }
     }
 
+    /// - Throws: `.corruption` if a manifest has lost records. Opening the store would delete the tables that they named.
+    package static func checkManifests(in path: String) throws(KeyValueStoreError) {
+        try RocksDBDirectory.checkLogs(in: path, prefix: "MANIFEST-")
+    }
+
     package func flush() throws(KeyValueStoreError) {
         try write { database, _ throws(KeyValueStoreError) in try database.flush() }
     }

@@ -78,6 +78,13 @@ final class FaultyFile: File, @unchecked Sendable {
         }
     }
 
+    func isLost(byteCountMin: Int) -> Bool {
+        let isLost = try? fileSystem.locked { tree in
+            tree.generation == generation && ((try? tree.file(path, "stat")) !== inode || inode.content.count < byteCountMin)
+        }
+        return isLost ?? false
+    }
+
     func lock() throws(FileSystemError) {
         try fileSystem.operate("flock", path) { tree throws(FileSystemError) in
             try ensureOpen(tree, "flock")

@@ -118,5 +118,6 @@ private final class StoppingFile: File {
         try fileSystem.step("ftruncate", path) { () throws(FileSystemError) in try file.truncate(to: byteCount) }
     }
     func byteCount() throws(FileSystemError) -> UInt64 { try file.byteCount() }
+    func isLost(byteCountMin: Int) -> Bool { file.isLost(byteCountMin: byteCountMin) }
     func lock() throws(FileSystemError) { try file.lock() }
 }

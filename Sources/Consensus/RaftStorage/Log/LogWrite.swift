@@ -5,6 +5,7 @@ internal import Raft
 package struct LogWrite: Sendable {
     struct Chunk: Sendable {
         var file: any File
+        var fileByteCount: Int
         var offset: Int
         /// Where its bytes lie in the buffer.
         var start: Int
@@ -15,11 +16,11 @@ package struct LogWrite: Sendable {
 
     let buffer: AlignedBuffer
     let chunks: [Chunk]
-    let check: OccasionalStep?
+    let check: SegmentCheck
 
     /// Blocks on the disk. An error is final for the log.
     package func perform() throws(FileSystemError) {
-        try check?()
+        for chunk in chunks { try check.perform(for: chunk) }
         for chunk in chunks {
             try chunk.synchronizesFirst?.synchronize()
             let bytes = unsafe UnsafeRawBufferPointer(buffer.bytes).part(chunk.start..<chunk.start + chunk.byteCount)

@@ -144,7 +144,9 @@ extension SegmentedLog {
             chunks[chunks.count - 1].byteCount += padded
         } else {
             chunks.append(
-                LogWrite.Chunk(file: segment.writer, offset: batch.offset, start: batch.bufferStart, byteCount: padded))
+                LogWrite.Chunk(
+                    file: segment.writer, fileByteCount: segment.byteCount, offset: batch.offset, start: batch.bufferStart,
+                    byteCount: padded))
         }
     }
 
@@ -166,7 +168,8 @@ extension SegmentedLog {
         segment.end = LogFormat.blockByteCount
         chunks.append(
             LogWrite.Chunk(
-                file: segment.writer, offset: 0, start: start, byteCount: LogFormat.blockByteCount,
+                file: segment.writer, fileByteCount: segment.byteCount, offset: 0, start: start,
+                byteCount: LogFormat.blockByteCount,
                 synchronizesFirst: previous.flatMap { $0.isDirect ? nil : $0.writer }))
         startBatch()
         unsafe put(LogRecord(.opening, index: table.contents.lastIndex, term: table.contents.lastTerm))

@@ -40,7 +40,8 @@ extension SegmentedLog {
         writing = LogMarks(
             end: end, coveredEnd: statedEnd,
             lastIndex: table.contents.lastIndex, snapshotIndex: table.contents.snapshot?.index ?? durable.snapshotIndex)
-        let write = LogWrite(buffer: buffer, chunks: chunks, check: checkOfSegments(upTo: end))
+        let check = SegmentCheck(knownEnd: knownEnd, writtenEnd: written.end, fileSystem: fileSystem)
+        let write = LogWrite(buffer: buffer, chunks: chunks, check: check)
         chunks = []
         buffer = spareBuffer ?? AlignedBuffer(capacity: 1 << 16)
         spareBuffer = nil

@@ -47,6 +47,7 @@ package struct NodeDirectories: Sendable {
         }
         // On a single node, the operator also accepts that a log of the store is missing or too short.
         if survey[.keyValue].hasAcceptFile, survey.identity == nil {
+            try RocksDBStore.checkManifests(in: survey[.keyValue].path)
             try fileSystem.removeAll("\(survey[.keyValue].path)/\(RocksDBFileName.syncedLengths)")
         }
     }

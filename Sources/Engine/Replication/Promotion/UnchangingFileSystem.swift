@@ -26,6 +26,7 @@ private final class UnchangingFile: File {
 
     var path: String { base.path }
     func byteCount() throws(FileSystemError) -> UInt64 { try base.byteCount() }
+    func isLost(byteCountMin: Int) -> Bool { base.isLost(byteCountMin: byteCountMin) }
 
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) throws(FileSystemError) -> Int {
         // The caller's buffer is only passed on.

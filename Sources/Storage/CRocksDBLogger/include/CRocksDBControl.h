@@ -33,9 +33,13 @@ void crocksdb_make_write_errors_final(rocksdb_options_t *options);
 
 typedef struct crocksdb_file_system crocksdb_file_system;
 
-// Gives the options our file system for the store in `directory`. With `tracks_lengths`, it records in the file SYNCED how much of
-// each log and manifest is durable. It must outlive the database.
-crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory, bool tracks_lengths);
+// Gives the options our file system for the store in `directory`. It records in the file SYNCED how much of each log and manifest
+// is durable, and fails writes to a manifest that is lost. It must outlive the database, and the options must have their logger.
+crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory);
+// Whether a write since the last call has found its log deleted, replaced or truncated. Only a flush makes that log's commits durable.
+bool crocksdb_file_system_take_lost_log(crocksdb_file_system *file_system);
+// Writes SYNCED again, in case it has been deleted or replaced.
+void crocksdb_file_system_save_lengths(crocksdb_file_system *file_system);
 void crocksdb_file_system_destroy(crocksdb_file_system *file_system);
 
 // Makes memtables compare keys faster. The options must keep the default comparator.
