@@ -77,6 +77,12 @@ def test_passing_refusals_are_retried_and_only_a_standby_s_redirect_is_followed(
     assert active.tokens == ["the-token"]
 
 
+def test_an_oversized_ciphertext_is_not_the_client_s_fault(vaults, node):
+    objects = Objects(node)
+    vaults[0].version = "1" * 20_000
+    assert "too long to store" in unavailable(lambda: objects.put("secret", "tax"))
+
+
 @pytest.mark.parametrize("operation", ["put", "start", "part", "rename"])
 def test_one_wrong_answer_fails_a_write(vaults, node, operation):
     objects = Objects(node)

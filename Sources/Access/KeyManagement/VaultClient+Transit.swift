@@ -14,6 +14,10 @@ extension VaultClient {
         // it. Looking the key up first would leave a gap, and need one more permission.
         let answer = try await post("\(settings.mount)/encrypt/\(name)", ["plaintext": plaintext, "type": "must-exist"])
         if answer.status == 200, let ciphertext = answer.document?.data?.ciphertext, !ciphertext.isEmpty {
+            // The other half is for what the client sends.
+            guard ciphertext.utf8.count <= ObjectEncryption.byteCountMax / 2 else {
+                throw .unavailable("Vault's ciphertext for the key '\(name)' is too long to store.")
+            }
             let wrapped = WrappedKey(provider: .vault, name: name, ciphertext: Array(ciphertext.utf8))
             try await confirm(wrapped, holds: dataKey)
             return wrapped
