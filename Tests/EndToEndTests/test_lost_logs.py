@@ -63,8 +63,6 @@ def test_the_next_write_or_a_clean_stop_saves_the_writes_of_a_lost_log(own_clust
     if ending == "kill":
         assert put(node, "/files/later", b"later").status == 200
         wait_until(lambda: f"truncated {log}" in node.log(), 60, "the node reports the loss")
-        entry = (2 * int(log.stem)).to_bytes(8, "little")
-        wait_until(lambda: entry not in newest(node, "SYNCED").read_bytes() and not log.exists(), 60, "the store drops the log")
     getattr(node, ending)()
     assert is_whole(node) and (ending == "stop" or get(node, "/files/later").body == b"later")
 

@@ -147,6 +147,31 @@ struct RocksDBStoreTests {
         #expect(opened == 10, "of \(copies) copies")
     }
 
+    @Test("saves the commits of an older log that has been deleted")
+    func olderLogDeleted() throws {
+        var options = RocksDBOptions()
+        options.writeBufferBytes = 1 << 20
+        let store = try RocksDBStore(path: path, families: families, options: options)
+        defer { store.close() }
+        try store.put([1], for: [1])
+        // The other family's flush begins a new log, and the first one stays for this family.
+        try store.put([UInt8](repeating: 2, count: 2 << 20), for: [2], in: [large])
+        try store.put([3], for: [3], in: [large])
+        let logs = try FileManager.default.contentsOfDirectory(atPath: path).filter { $0.hasSuffix(".log") }.sorted()
+        try #require(logs.count == 2)
+        try FileManager.default.removeItem(atPath: "\(path)/\(logs[0])")
+        Thread.sleep(forTimeInterval: 0.2)
+        try store.put([4], for: [4])
+        // A copy can fail while the store deletes its other log.
+        for attempt in 0..<100 {
+            guard let copy = try? RocksDBStore(path: crashCopy("crashed-\(attempt)"), families: families, options: options)
+            else { continue }
+            #expect(try copy.makeSnapshot().get([1]) == [1])
+            return
+        }
+        Issue.record("no copy opens")
+    }
+
     @Test("is locked while another process holds it")
     func lockedByAnotherProcess() throws {
         try RocksDBStore(path: path, families: families).close()

@@ -31,10 +31,13 @@ extension RocksDBDatabase {
                 }
             }
         }
-        try unsafe write(batch, synced: synced, mayWait: mayWait)
+        if try hasLostLog() {
+            try unsafe writeAndSaveLostLogs(batch, synced: synced)
+        } else {
+            try unsafe write(batch, synced: synced, mayWait: mayWait)
+        }
         for sample in samples { runHints[sample.family]?.add(sample.key, from: .deletion) }
         if synced && !usesWriteAheadLog { try flush() }
-        if usesWriteAheadLog, unsafe crocksdb_file_system_take_lost_log(fileSystem) { try flush(mayStallWrites: true) }
     }
 
     private func write(_ batch: OpaquePointer?, synced: Bool, mayWait: Bool) throws(KeyValueStoreError) {
@@ -45,6 +48,29 @@ extension RocksDBDatabase {
         unsafe rocksdb_writeoptions_set_no_slowdown(options, mayWait ? 0 : 1)
         unsafe rocksdb_writeoptions_set_sync(options, usesWriteAheadLog && synced ? 1 : 0)
         try unsafe checkingRocksDB(path: path) { unsafe rocksdb_write(handle, options, batch, $0) }
+    }
+
+    private func hasLostLog() throws(KeyValueStoreError) -> Bool {
+        guard usesWriteAheadLog, let fileSystem = unsafe fileSystem else { return false }
+        return try unsafe checkingRocksDB(path: path) { unsafe crocksdb_file_system_has_lost_log(fileSystem, $0) }
+    }
+
+    /// The write comes first, because a flush of empty memtables would not begin a new log.
+    private func writeAndSaveLostLogs(_ batch: OpaquePointer?, synced: Bool) throws(KeyValueStoreError) {
+        do throws(KeyValueStoreError) {
+            try unsafe write(batch, synced: synced, mayWait: true)
+            // A flush that fails cannot be repeated, so it waits until deletions have made room.
+            let byteCount = unsafe families.reduce(0) { unsafe $0 + Int(property("rocksdb.cur-size-all-mem-tables", of: $1)) }
+            guard RocksDBDirectory.freeByteCount(at: path) > byteCount else { return }
+            try flush(mayStallWrites: true)
+        } catch {
+            // RocksDB has logged the cause. If we quoted a shortage, the server would restart itself and drop the memtables.
+            throw KeyValueStoreError(
+                .ioError,
+                "a log in \(path) is lost, and its writes could not be saved. Copy the objects out before you stop the server")
+        }
+        // RocksDB would do so later, and a start after a crash in between would miss them.
+        unsafe crocksdb_file_system_drop_lost_logs(fileSystem)
     }
 
     /// Writes all memtables to files. Without a write-ahead log that is one change of the manifest, whatever is written meanwhile.

@@ -97,9 +97,9 @@ import Synchronization
     /// to files first. Blocking. The files stay locked until the last reference goes.
     func close() {
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
+        if let fileSystem = unsafe fileSystem { unsafe crocksdb_file_system_save_lengths(fileSystem) }
         func needsFlush() -> Bool {
             guard usesWriteAheadLog else { return true }
-            unsafe crocksdb_file_system_save_lengths(fileSystem)
             // If something has deleted or emptied the log, the memtables are the only copy of its commits. If the manifest is lost,
             // a flush would delete the log and record the new tables nowhere.
             return (try? RocksDBDirectory.checkLogs(in: path)) == nil && (try? RocksDBStore.checkManifests(in: path)) != nil

@@ -36,8 +36,10 @@ typedef struct crocksdb_file_system crocksdb_file_system;
 // Gives the options our file system for the store in `directory`. It records in the file SYNCED how much of each log and manifest
 // is durable, and fails writes to a manifest that is lost. It must outlive the database, and the options must have their logger.
 crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, const char *directory);
-// Whether a write since the last call has found its log deleted, replaced or truncated. Only a flush makes that log's commits durable.
-bool crocksdb_file_system_take_lost_log(crocksdb_file_system *file_system);
+// Whether a log has been deleted, replaced or truncated, so that only a flush makes its commits durable. A lost manifest is an error.
+bool crocksdb_file_system_has_lost_log(crocksdb_file_system *file_system, char **error);
+// Deletes what is left of such logs. All families must have been flushed since the last write.
+void crocksdb_file_system_drop_lost_logs(crocksdb_file_system *file_system);
 // Writes SYNCED again, in case it has been deleted or replaced.
 void crocksdb_file_system_save_lengths(crocksdb_file_system *file_system);
 void crocksdb_file_system_destroy(crocksdb_file_system *file_system);
