@@ -76,19 +76,44 @@ def test_nothing_is_acknowledged_after_copies_have_replaced_the_store(own_cluste
     replace(files)
     assert put(node, "/files/later", b"later").status >= 500
     assert all(get(node, path).body == body for path, body in OBJECTS.items())
+    assert node.admin("/health/live", 30)[0] == 200 and not node.is_ready()
     node.kill()
     assert is_whole(node) if is_complete else is_refused(node)
 
 
-def test_nothing_is_acknowledged_after_copies_have_replaced_the_raft_log(own_cluster):
+@pytest.mark.parametrize("ending", ["kill", "stop"])
+def test_the_next_write_or_a_clean_stop_notices_an_older_copy_of_the_raft_log(own_cluster, ending):
     node = fill(make(own_cluster, "replicated"))
     assert is_whole(node)
     files = copies(node, "raft/log/*.log", "raft/log/*.end")
     assert put(node, "/files/between", b"between").status == 200
     replace(dict(sorted(files.items())))
-    assert put(node, "/files/later", b"later").status >= 500
-    node.kill()
+    assert ending == "stop" or put(node, "/files/later", b"later").status >= 500
+    getattr(node, ending)()
     assert is_refused(node) and "(lost-end)" in node.log()
+
+
+def test_an_old_copy_of_current_is_refused(own_cluster):
+    node = fill(make(own_cluster))
+    older = copies(node, "metadata/kv/[0-9]*", "metadata/kv/MANIFEST-*", "metadata/kv/CURRENT", "metadata/kv/SYNCED")
+    assert is_whole(node)
+    replace(older)
+    assert put(node, "/files/later", b"later").status == 200
+    node.kill()
+    assert is_refused(node) and "CURRENT is an old copy" in node.log()
+    newest(node, "CURRENT").write_text(newest(node, "MANIFEST-*").name + "\n")
+    assert is_whole(node) and get(node, "/files/later").body == b"later"
+
+
+def test_a_log_with_a_hole_at_its_start_is_saved(own_cluster):
+    node = fill(make(own_cluster))
+    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    log = newest(node)
+    with log.open("r+b") as file:
+        file.write(bytes(log.stat().st_size))
+    wait_until(lambda: put(node, "/files/more", b"more").status == 200 and not log.exists(), 20, "the store drops the log")
+    node.kill()
+    assert is_whole(node) and get(node, "/files/later").body == b"later"
 
 
 def test_the_loss_of_a_manifests_records_cannot_be_accepted(own_cluster):

@@ -11,7 +11,10 @@ extension LocalEngine: ServedEngine {
     }
 
     func fault() async -> EngineStop? {
-        writeFailure.map { EngineStop(reason: $0, remedy: StopRemedy(failure: $0)) }
+        guard let failure = writeFailure else { return nil }
+        // The store may now exist only in this process, so a supervisor must not restart it.
+        let hasLostFile = failure.contains("something has deleted, replaced or truncated")
+        return EngineStop(reason: failure, remedy: hasLostFile ? .intervention : StopRemedy(failure: failure))
     }
 
     func isDraining() async -> Bool { false }

@@ -1,5 +1,5 @@
 // The file system that RocksDB sees. It notices when a write-ahead log or a manifest is lost, which RocksDB does not.
-// It does not support the options that recycle or archive logs, limit the rate of deletions, or replace fdatasync with fsync.
+// It does not support the options that recycle, archive or track logs, limit the rate of deletions, or replace fdatasync with fsync.
 #include "CRocksDBControl.h"
 #include "live_logs.h"
 #include "synced_lengths.h"
@@ -35,7 +35,7 @@ struct Tracking {
     LiveLogs logs = {};
 
     // Fails if the manifest is lost. Otherwise, a flush would delete the logs and record its tables nowhere.
-    IOStatus check(bool *hasLostLog = nullptr) {
+    IOStatus check(std::vector<LiveLogs::Loss> *lostLogs = nullptr) {
         for (const auto &loss : logs.losses()) {
             const std::string message = "something has deleted, replaced or truncated " + loss.path;
             if (loss.isNews) {
@@ -43,7 +43,7 @@ struct Tracking {
                 rocksdb::Error(logger, "%s", message.c_str());
             }
             if (loss.isManifest) return IOStatus::IOError(message);
-            if (hasLostLog) *hasLostLog = true;
+            if (lostLogs) lostLogs->push_back(loss);
         }
         return IOStatus::OK();
     }
@@ -144,18 +144,24 @@ crocksdb_file_system *crocksdb_file_system_create(rocksdb_options_t *options, co
 }
 
 bool crocksdb_file_system_has_lost_log(crocksdb_file_system *file_system, char **error) {
-    bool hasLostLog = false;
-    const IOStatus status = file_system->store.check(&hasLostLog);
+    std::vector<LiveLogs::Loss> lost;
+    const IOStatus status = file_system->store.check(&lost);
     if (!status.ok()) *error = strdup(status.ToString().c_str());
-    return hasLostLog;
+    return !lost.empty();
 }
 
 void crocksdb_file_system_drop_lost_logs(crocksdb_file_system *file_system) {
-    for (const auto &loss : file_system->store.logs.losses()) {
-        if (!loss.isManifest && !loss.isNewest) file_system->env->DeleteFile(loss.path).PermitUncheckedError();
+    std::vector<LiveLogs::Loss> lost;
+    if (!file_system->store.check(&lost).ok()) return;
+    for (const auto &loss : lost) {
+        if (!loss.isNewest) file_system->env->DeleteFile(loss.path).PermitUncheckedError();
     }
 }
 
-void crocksdb_file_system_save_lengths(crocksdb_file_system *file_system) { file_system->store.lengths.rewrite(); }
+void crocksdb_file_system_save_lengths(crocksdb_file_system *file_system) {
+    file_system->store.lengths.rewrite();
+    // The store is closing, so its next check is the last.
+    file_system->store.logs.examineAllNext();
+}
 
 void crocksdb_file_system_destroy(crocksdb_file_system *file_system) { delete file_system; }

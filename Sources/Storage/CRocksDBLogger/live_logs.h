@@ -2,6 +2,9 @@
 
 #include "opened_file.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <chrono>
 #include <map>
 #include <mutex>
@@ -33,8 +36,13 @@ class LiveLogs {
         logs.erase(file);
     }
 
+    void examineAllNext() {
+        const std::lock_guard lock(mutex);
+        nextRound = {};
+    }
+
     // A loss stays until its file is removed, because the next write makes a truncated file long again.
-    // There can be hundreds of older logs, so those are examined at most ten times a second.
+    // The older logs, which can be many, and the files' contents are examined at most ten times a second.
     std::vector<Loss> losses() {
         const std::lock_guard lock(mutex);
         const auto now = std::chrono::steady_clock::now();
@@ -43,7 +51,8 @@ class LiveLogs {
         std::vector<Loss> found;
         for (auto &[file, log] : logs) {
             const bool isNewest = file == newest[isManifest(file)];
-            const bool isNews = !log.isLost && (isNewest || (examinesAll && !isManifest(file))) && log.opened.isLost(log.length);
+            const bool isDue = !log.isLost && (isNewest || (examinesAll && !isManifest(file)));
+            const bool isNews = isDue && (log.opened.isLost(log.length) || (examinesAll && log.beginsWithZeros()));
             log.isLost |= isNews;
             if (log.isLost) found.push_back({log.opened.path, isManifest(file), isNewest, isNews});
         }
@@ -55,6 +64,16 @@ class LiveLogs {
         OpenedFile opened;
         uint64_t length = 0;
         bool isLost = false;
+
+        // A truncation just before a write leaves the right length, and a hole. No record has a header of zeros.
+        bool beginsWithZeros() const {
+            const int descriptor = length > 0 ? open(opened.path.c_str(), O_RDONLY | O_CLOEXEC) : -1;
+            if (descriptor < 0) return false;
+            uint64_t header;
+            const bool isZero = read(descriptor, &header, sizeof header) == sizeof header && header == 0;
+            close(descriptor);
+            return isZero;
+        }
     };
 
     std::mutex mutex;

@@ -78,7 +78,7 @@ class SyncedLengths {
 
     // Returns whether the file is now up to date or gone.
     bool save(bool isDurable) {
-        if (descriptor < 0 || (isDurable && opened.isLost())) {
+        if (descriptor < 0 || opened.isLost()) {
             if (descriptor >= 0) close(descriptor);
             descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
             opened = OpenedFile(path);

@@ -67,7 +67,8 @@ extension RocksDBDatabase {
             // RocksDB has logged the cause. If we quoted a shortage, the server would restart itself and drop the memtables.
             throw KeyValueStoreError(
                 .ioError,
-                "a log in \(path) is lost, and its writes could not be saved. Copy the objects out before you stop the server")
+                "something has deleted, replaced or truncated a log in \(path), and its writes could not be saved. "
+                    + "Copy the objects out before you stop the server")
         }
         // RocksDB would do so later, and a start after a crash in between would miss them.
         unsafe crocksdb_file_system_drop_lost_logs(fileSystem)

@@ -99,9 +99,12 @@ import Synchronization
         guard !closed.exchange(true, ordering: .acquiringAndReleasing) else { return }
         if let fileSystem = unsafe fileSystem { unsafe crocksdb_file_system_save_lengths(fileSystem) }
         func needsFlush() -> Bool {
-            guard usesWriteAheadLog else { return true }
+            guard usesWriteAheadLog, let fileSystem = unsafe fileSystem else { return !usesWriteAheadLog }
             // If something has deleted or emptied the log, the memtables are the only copy of its commits. If the manifest is lost,
             // a flush would delete the log and record the new tables nowhere.
+            let isLost = try? unsafe checkingRocksDB(path: path) { unsafe crocksdb_file_system_has_lost_log(fileSystem, $0) }
+            guard isLost == false else { return isLost == true }
+            // Only reading the files finds damage in their middle.
             return (try? RocksDBDirectory.checkLogs(in: path)) == nil && (try? RocksDBStore.checkManifests(in: path)) != nil
         }
         // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.

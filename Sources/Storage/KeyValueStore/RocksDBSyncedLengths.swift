@@ -23,6 +23,13 @@ enum RocksDBSyncedLengths {
         }
         // Each opening begins a manifest. A newer one comes from a program that has deleted the logs without telling us.
         guard let current = try currentManifest(in: path), current <= newestManifest else { return [:] }
+        let manifests = lengths.keys.filter { $0.hasPrefix(manifestPrefix) }.sorted()
+        if let oldest = manifests.first, manifests.allSatisfy({ Int($0.dropFirst(manifestPrefix.count)) ?? 0 > current }) {
+            throw KeyValueStoreError(
+                .corruption,
+                "\(path)/\(RocksDBFileName.current) is an old copy, because the store has since written \(oldest). "
+                    + "Opening it would delete the newer tables. See docs/operations/damaged-store.md")
+        }
         return lengths
     }
 

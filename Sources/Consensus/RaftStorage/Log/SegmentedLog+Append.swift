@@ -28,8 +28,15 @@ extension SegmentedLog {
     /// from a torn write. For an idle log, and before it is closed. Does nothing where no block is left in the segment.
     package func seal() throws(LogError) {
         try ensureHealthy()
-        guard !hasUnsynchronized, durable.coveredEnd < durable.end, !lastBatchIsSeal else { return }
-        guard let segment = table.segments.last, segment.byteCount - segment.end >= LogFormat.blockByteCount else { return }
+        guard !hasUnsynchronized, let segment = table.segments.last else { return }
+        guard durable.coveredEnd < durable.end, !lastBatchIsSeal, segment.byteCount - segment.end >= LogFormat.blockByteCount
+        else {
+            // No write follows, but a log that is being closed must still notice that its segment is lost.
+            let check = SegmentCheck(knownEnd: knownEnd, writtenEnd: written.end, fileSystem: fileSystem)
+            let nothing = LogWrite.Chunk(
+                file: segment.writer, fileByteCount: segment.byteCount, offset: segment.end, start: 0, byteCount: 0)
+            do { return try check.perform(for: nothing) } catch { throw fail(error) }
+        }
         startBatch()
         lastBatchIsSeal = true
     }
