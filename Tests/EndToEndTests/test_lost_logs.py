@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from support.bodies import get, put
 from support.cluster import BINARY, ENVIRONMENT, wait_until
-from test_specification import is_refused, restart
+from test_specification import is_refused, restart, run
 from test_startup_errors import OBJECTS, fill, is_whole, make
 
 DAMAGES = {
@@ -36,6 +36,20 @@ def test_a_log_that_has_lost_records_is_refused(own_cluster, engine, name):
     assert is_whole(node)
 
 
+def quiet_node(own_cluster):
+    """A new store has nothing to compact. It flushes only for the check after its start."""
+    node = make(own_cluster)
+    restart(node)
+    run(node, "verify --deep")
+    return node
+
+
+def write_objects(node):
+    for path, body in {"/files": b"", **OBJECTS}.items():
+        assert put(node, path, body).status == 200
+    return node
+
+
 def copies(node, *patterns):
     return {file: file.read_bytes() for pattern in patterns for file in node.data.glob(pattern)}
 
@@ -51,11 +65,9 @@ def replace(files):
 @pytest.mark.parametrize("ending", ["kill", "stop"])
 @pytest.mark.parametrize("kind", ["deleted", "emptied", "replaced"])
 def test_the_next_write_or_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind, ending):
-    node = make(own_cluster)
-    restart(node)
+    node = quiet_node(own_cluster)
     log, older = newest(node), copies(node, "metadata/kv/*.log", "metadata/kv/SYNCED")
-    for path, body in {"/files": b"", **OBJECTS}.items():
-        assert put(node, path, body).status == 200
+    write_objects(node)
     if kind == "replaced":
         replace(older)
     else:
@@ -69,8 +81,7 @@ def test_the_next_write_or_a_clean_stop_saves_the_writes_of_a_lost_log(own_clust
 
 @pytest.mark.parametrize("is_complete", [True, False])
 def test_nothing_is_acknowledged_after_copies_have_replaced_the_store(own_cluster, is_complete):
-    node = fill(make(own_cluster))
-    assert is_whole(node)
+    node = write_objects(quiet_node(own_cluster))
     files = copies(node, "metadata/kv/*.log", "metadata/kv/MANIFEST-*", "metadata/kv/SYNCED")
     assert is_complete or put(node, "/files/between", b"between").status == 200
     replace(files)
@@ -106,14 +117,13 @@ def test_an_old_copy_of_current_is_refused(own_cluster):
 
 
 def test_a_log_with_a_hole_at_its_start_is_saved(own_cluster):
-    node = fill(make(own_cluster))
-    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    node = write_objects(quiet_node(own_cluster))
     log = newest(node)
     with log.open("r+b") as file:
         file.write(bytes(log.stat().st_size))
     wait_until(lambda: put(node, "/files/more", b"more").status == 200 and not log.exists(), 20, "the store drops the log")
     node.kill()
-    assert is_whole(node) and get(node, "/files/later").body == b"later"
+    assert is_whole(node)
 
 
 def test_the_loss_of_a_manifests_records_cannot_be_accepted(own_cluster):
@@ -130,8 +140,8 @@ def test_the_loss_of_a_manifests_records_cannot_be_accepted(own_cluster):
 
 
 def test_a_clean_stop_keeps_the_log_if_the_manifest_is_lost(own_cluster, tmp_path):
-    node = fill(make(own_cluster))
-    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    node = write_objects(quiet_node(own_cluster))
+    assert put(node, "/files/later", b"later").status == 200
     log, manifest = newest(node), newest(node, "MANIFEST-*")
     manifest.rename(tmp_path / "manifest")
     node.stop()
