@@ -116,6 +116,31 @@ def test_an_old_copy_of_current_is_refused(own_cluster):
     assert is_whole(node) and get(node, "/files/later").body == b"later"
 
 
+def test_a_copy_that_takes_the_place_of_a_running_store_keeps_its_files(own_cluster, tmp_path):
+    node = write_objects(quiet_node(own_cluster))
+    node.stop()
+    shutil.copytree(node.data, tmp_path / "copy")
+    assert is_whole(node)
+    run(node, "verify --deep")
+    node.data.rename(tmp_path / "original")
+    (tmp_path / "copy").rename(node.data)
+    assert is_refused(node)
+    newest(node, "SYNCED").unlink()
+    assert is_whole(node)
+
+
+def test_a_log_that_returns_after_the_store_has_gone_on_is_refused(own_cluster):
+    node = write_objects(quiet_node(own_cluster))
+    node.stop()
+    log = newest(node)
+    # After ACCEPT, the next log begins with the same sequence number as the lost one.
+    returned = log.with_name("000001.log")
+    shutil.copy(log, returned)
+    assert is_refused(node) and f"{returned} has been put back" in node.log()
+    returned.unlink()
+    assert is_whole(node)
+
+
 def test_a_log_with_a_hole_at_its_start_is_saved(own_cluster):
     node = write_objects(quiet_node(own_cluster))
     log = newest(node)

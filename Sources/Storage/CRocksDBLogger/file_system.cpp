@@ -110,6 +110,8 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
     }
 
     IOStatus DeleteFile(const std::string &path, const IOOptions &options, IODebugContext *context) override {
+        // Without our manifest, the directory may hold another store, whose files only look obsolete.
+        if (IOStatus status = store.check(); !status.ok()) return status;
         const uint64_t file = trackedFile(path);
         store.logs.remove(file);
         if (file && !store.lengths.forget(file)) return IOStatus::IOError("While updating SYNCED to delete " + path);

@@ -40,9 +40,20 @@ enum RocksDBDirectory {
     static func checkLogs(in path: String, prefix: String = "") throws(KeyValueStoreError) {
         let synced = try RocksDBSyncedLengths.load(in: path)
         let present = try entries(of: path).filter { $0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-") }
+        var logsByFirstSequence: [[UInt8]: String] = [:]
         for name in Set(present).union(synced.keys).sorted(by: >) where name.hasPrefix(prefix) {
             let file = "\(path)/\(name)"
             let length = try RocksDBLogFile.readableLength(of: file)
+            // After a record's header come the sequence number and the count of its writes. RocksDB would replay both histories.
+            if name.hasSuffix(".log"), length ?? 0 > 0, let batch = try read(file, at: 7, count: 12),
+                batch[8...] != [0, 0, 0, 0],
+                let newer = logsByFirstSequence.updateValue(name, forKey: Array(batch[..<8]))
+            {
+                throw KeyValueStoreError(
+                    .corruption,
+                    "\(file) has been put back after the store went on without it in \(newer). Move it out of the store. "
+                        + "See docs/operations/damaged-store.md")
+            }
             // If the store is open, it may just have deleted the file.
             guard let expected = synced[name], length ?? 0 < expected, try RocksDBSyncedLengths.load(in: path)[name] != nil
             else { continue }
