@@ -185,14 +185,17 @@ def test_a_copy_made_of_hard_links_keeps_its_own_lengths(own_cluster, tmp_path):
     assert is_whole(node)
 
 
-def test_an_accepted_loss_keeps_the_bodies(own_cluster):
+@pytest.mark.parametrize("names", [["*.log"], ["*.log", "SYNCED"]], ids=" and ".join)
+def test_an_accepted_loss_keeps_the_bodies(own_cluster, names):
     node = fill(make(own_cluster))
     restart(node)
+    run(node, "verify --deep")
     assert put(node, "/files/lost", bytes(300_000)).status == 200
     node.kill()
     bodies = set(node.data.glob("metadata/mx/??/??/*"))
-    newest(node).unlink()
-    assert is_refused(node)
+    for file in copies(node, *(f"metadata/kv/{name}" for name in names)):
+        file.unlink()
+    assert is_refused(node) and ".log is missing" in node.log()
     (node.data / "metadata/kv/ACCEPT").touch()
     assert is_whole(node) and get(node, "/files/lost").status == 404
     node.stop()

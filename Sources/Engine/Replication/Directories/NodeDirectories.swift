@@ -45,10 +45,20 @@ package struct NodeDirectories: Sendable {
         if try survey.judge(supporting: version).doubtsBodies {
             try ObjectDataStore.holdOrphans(in: survey[.bodies].path, fileSystem: fileSystem)
         }
-        // On a single node, the operator also accepts that a log of the store is missing or too short.
-        if survey[.keyValue].hasAcceptFile, survey.identity == nil {
-            try RocksDBStore.checkManifests(in: survey[.keyValue].path)
-            try fileSystem.removeAll("\(survey[.keyValue].path)/\(RocksDBFileName.syncedLengths)")
+        guard survey.identity == nil else { return }
+        let store = survey[.keyValue]
+        if store.hasAcceptFile {
+            // On a single node, the operator also accepts that a log of the store is missing or too short.
+            try RocksDBStore.checkManifests(in: store.path)
+            try fileSystem.removeAll("\(store.path)/\(RocksDBFileName.syncedLengths)")
+        } else if store.finding.mark?.lastPart == .bodies,
+            try !fileSystem.list(store.path).contains(where: { $0.hasSuffix(".log") || $0 == RocksDBFileName.syncedLengths })
+        {
+            // Once a single node has opened a store, it always has a log. Only SYNCED could show that the lost one was empty.
+            throw KeyValueStoreError(
+                .corruption,
+                "\(store.path)/*.log is missing, and so is \(RocksDBFileName.syncedLengths). Acknowledged writes may be lost. "
+                    + "See docs/operations/damaged-store.md")
         }
     }
 
