@@ -217,6 +217,13 @@ import Testing
         try expect(.lostEnd, file: last, offset: 0)
     }
 
+    @Test("lost-end: the reserves reveal a last segment that was deleted together with the known end")
+    func lostSegmentAndKnownEnd() throws {
+        let last = fixture.path(try fill(fixture).durableEnd.segment)
+        for path in [last, String(fixture.path(1).dropLast(3)) + "end"] { try fixture.disk.unlink(path) }
+        try expect(.lostEnd, file: last, offset: 0)
+    }
+
     @Test("What is left between two lost ends can be read on request")
     func remains() throws {
         var fixture = fixture
