@@ -1,5 +1,6 @@
 """A node notices when its logs have lost acknowledged writes, for example to a job that cleans up `*.log`."""
 
+import os
 import shutil
 import subprocess
 
@@ -129,13 +130,44 @@ def test_a_copy_that_takes_the_place_of_a_running_store_keeps_its_files(own_clus
     assert is_whole(node)
 
 
-def test_a_log_that_returns_after_the_store_has_gone_on_is_refused(own_cluster):
+def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_path):
     node = write_objects(quiet_node(own_cluster))
     node.stop()
+    node.data.rename(tmp_path / "real")
+    restart(node)
+    assert put(node, "/other", b"").status == 200
+    node.data.rename(tmp_path / "new")
+    (tmp_path / "real").rename(node.data)
+    files = copies(node, "metadata/kv/[0-9]*")
+    with pytest.raises(AssertionError):
+        run(node, "verify --deep")
+    node.stop()
+    assert copies(node, "metadata/kv/[0-9]*") == files
+
+
+def test_a_log_whose_first_batch_is_torn_does_not_pass_for_one_that_has_returned(own_cluster):
+    node = write_objects(quiet_node(own_cluster))
+    run(node, "verify --deep")
+    assert put(node, "/files/torn", os.urandom(60_000)).status == 200
+    node.kill()
+    os.truncate(newest(node), 40_000)
+    # A crash in the middle of the write would not have recorded its length.
+    newest(node, "SYNCED").unlink()
+    assert is_whole(node) and put(node, "/files/later", b"later").status == 200
+    node.kill()
+    assert is_whole(node) and get(node, "/files/later").body == b"later"
+
+
+@pytest.mark.parametrize("is_first", [True, False])
+def test_a_log_that_returns_after_the_store_has_gone_on_is_refused(own_cluster, is_first):
+    node = write_objects(quiet_node(own_cluster))
     log = newest(node)
-    # After ACCEPT, the next log begins with the same sequence number as the lost one.
+    start = 0 if is_first else log.stat().st_size
+    assert put(node, "/files/later", b"later").status == 200
+    node.stop()
+    # After ACCEPT, the next log begins with the same sequence number as the first of the lost ones.
     returned = log.with_name("000001.log")
-    shutil.copy(log, returned)
+    returned.write_bytes(log.read_bytes()[start:])
     assert is_refused(node) and f"{returned} has been put back" in node.log()
     returned.unlink()
     assert is_whole(node)

@@ -80,6 +80,7 @@ class TrackedFile final : public rocksdb::FSWritableFileOwnerWrapper {
     Tracking &store;
 };
 
+// Without our manifest, the directory may hold another store, so no file is then created, replaced or deleted.
 // A store that is opened for reading creates, renames and deletes nothing, so it leaves SYNCED alone.
 class StoreFileSystem final : public rocksdb::FileSystemWrapper {
   public:
@@ -97,6 +98,7 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
     IOStatus NewWritableFile(
         const std::string &path, const rocksdb::FileOptions &options, std::unique_ptr<rocksdb::FSWritableFile> *result,
         IODebugContext *context) override {
+        if (IOStatus status = store.check(); !status.ok()) return status;
         IOStatus status = target()->NewWritableFile(path, options, result, context);
         const uint64_t file = trackedFile(path);
         if (status.ok() && file) *result = std::make_unique<TrackedFile>(std::move(*result), path, file, store);
@@ -104,13 +106,13 @@ class StoreFileSystem final : public rocksdb::FileSystemWrapper {
     }
 
     IOStatus RenameFile(const std::string &from, const std::string &to, const IOOptions &options, IODebugContext *context) override {
+        if (IOStatus status = store.check(); !status.ok()) return status;
         IOStatus status = target()->RenameFile(from, to, options, context);
         if (status.ok() && to == directory / "CURRENT") store.lengths.takeOver();
         return status;
     }
 
     IOStatus DeleteFile(const std::string &path, const IOOptions &options, IODebugContext *context) override {
-        // Without our manifest, the directory may hold another store, whose files only look obsolete.
         if (IOStatus status = store.check(); !status.ok()) return status;
         const uint64_t file = trackedFile(path);
         store.logs.remove(file);

@@ -40,19 +40,25 @@ enum RocksDBDirectory {
     static func checkLogs(in path: String, prefix: String = "") throws(KeyValueStoreError) {
         let synced = try RocksDBSyncedLengths.load(in: path)
         let present = try entries(of: path).filter { $0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-") }
-        var logsByFirstSequence: [[UInt8]: String] = [:]
-        for name in Set(present).union(synced.keys).sorted(by: >) where name.hasPrefix(prefix) {
+        var newer: (name: String, sequence: UInt64)?
+        // The newest first. Numbers are padded to only six digits.
+        for name in Set(present).union(synced.keys).sorted(by: { ($0.count, $0) > ($1.count, $1) }) where name.hasPrefix(prefix)
+        {
             let file = "\(path)/\(name)"
             let length = try RocksDBLogFile.readableLength(of: file)
-            // After a record's header come the sequence number and the count of its writes. RocksDB would replay both histories.
+            // A batch begins with its sequence number and the count of its writes. The number of a torn or empty one is used again.
             if name.hasSuffix(".log"), length ?? 0 > 0, let batch = try read(file, at: 7, count: 12),
-                batch[8...] != [0, 0, 0, 0],
-                let newer = logsByFirstSequence.updateValue(name, forKey: Array(batch[..<8]))
+                batch[8...] != [0, 0, 0, 0]
             {
-                throw KeyValueStoreError(
-                    .corruption,
-                    "\(file) has been put back after the store went on without it in \(newer). Move it out of the store. "
-                        + "See docs/operations/damaged-store.md")
+                let sequence: UInt64 = batch[..<8].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+                // RocksDB would replay both histories.
+                if let newer, newer.sequence <= sequence {
+                    throw KeyValueStoreError(
+                        .corruption,
+                        "\(file) has been put back after the store went on without it in \(newer.name). Move it out of the store. "
+                            + "See docs/operations/damaged-store.md")
+                }
+                newer = (name, sequence)
             }
             // If the store is open, it may just have deleted the file.
             guard let expected = synced[name], length ?? 0 < expected, try RocksDBSyncedLengths.load(in: path)[name] != nil

@@ -14,12 +14,12 @@ enum RocksDBLogFile {
     private static var blockBytes: Int { 32_768 }
     private static var headerBytes: Int { 7 }
 
-    /// The offset of the first torn record or header of zeros, which RocksDB skips without an error, or else the size of the file.
+    /// The end of the last complete batch before any torn record or header of zeros, which RocksDB skips without an error.
     /// - Returns: `nil` when the file is missing.
     /// - Throws: `.corruption` for a damaged header that RocksDB would take for such an end.
     static func readableLength(of path: String) throws(KeyValueStoreError) -> Int? {
         guard let size = try RocksDBDirectory.size(of: path) else { return nil }
-        var length = size
+        var (length, isTorn) = (0, false)
         for start in stride(from: 0, to: size, by: blockBytes) {
             let count = min(blockBytes, size - start)
             guard let block = try RocksDBDirectory.read(path, at: start, count: count) else { return nil }
@@ -34,9 +34,11 @@ enum RocksDBLogFile {
                 let end = offset + headerBytes + (Int(block[offset + 4]) | Int(block[offset + 5]) << 8)
                 if end > count, isWhole(block, at: offset) { throw damage(to: "length") }
                 if end > count || block[offset + 6] == 0 {
-                    length = min(length, start + offset)
+                    isTorn = true
                     break
                 }
+                // The first and the middle fragments of a batch have these types.
+                if !isTorn, ![2, 3].contains(block[offset + 6]) { length = start + end }
                 offset = end
             }
         }
