@@ -162,6 +162,15 @@ import Testing
         }
     }
 
+    @Test("No orphan is deleted from a directory that has been swapped since the start")
+    func foreignDirectory() async throws {
+        try await StoreFixture.run { fixture in
+            let running = try fixture.open()
+            _ = try await fixture.open().store([1])
+            #expect(try await running.sweep { ids in ids.map { _ in false } }.held.count == 1)
+        }
+    }
+
     @Test("When it cannot be known what is referenced, nothing is deleted")
     func unknown() async throws {
         struct Unknown: Error {}
