@@ -173,6 +173,15 @@ def test_a_log_that_returns_after_the_store_has_gone_on_is_refused(own_cluster, 
     assert is_whole(node)
 
 
+def test_other_programs_logs_are_ignored(own_cluster):
+    node = write_objects(quiet_node(own_cluster))
+    node.kill()
+    log = newest(node)
+    shutil.copy(log, log.with_suffix(".bak.log"))
+    log.with_name("rsync.log").write_text("copied a file\n" * 3000)
+    assert is_whole(node)
+
+
 def test_a_log_with_a_hole_at_its_start_is_saved(own_cluster):
     node = write_objects(quiet_node(own_cluster))
     log = newest(node)

@@ -39,7 +39,9 @@ enum RocksDBDirectory {
     /// Refuses write-ahead logs and manifests of which RocksDB would silently read only a part. Manifests come first.
     static func checkLogs(in path: String, prefix: String = "") throws(KeyValueStoreError) {
         let synced = try RocksDBSyncedLengths.load(in: path)
-        let present = try entries(of: path).filter { $0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-") }
+        let present = try entries(of: path).filter {
+            ($0.hasSuffix(".log") || $0.hasPrefix("MANIFEST-")) && RocksDBFileName($0) != nil
+        }
         var newer: (name: String, sequence: UInt64)?
         // The newest first. Numbers are padded to only six digits.
         for name in Set(present).union(synced.keys).sorted(by: { ($0.count, $0) > ($1.count, $1) }) where name.hasPrefix(prefix)
@@ -51,8 +53,10 @@ enum RocksDBDirectory {
                 batch[8...] != [0, 0, 0, 0]
             {
                 let sequence: UInt64 = batch[..<8].reversed().reduce(0) { $0 << 8 | UInt64($1) }
-                // RocksDB would replay both histories.
-                if let newer, newer.sequence <= sequence {
+                // RocksDB would replay both histories. If the numbers are merely damaged, it says so itself.
+                if let newer, newer.sequence <= sequence,
+                    [name, newer.name].allSatisfy({ RocksDBLogFile.offsetOfDamage(in: "\(path)/\($0)") != 0 })
+                {
                     throw KeyValueStoreError(
                         .corruption,
                         "\(file) has been put back after the store went on without it in \(newer.name). Move it out of the store. "

@@ -291,13 +291,17 @@ struct LogRecovery {
                 prepared.count < settings.reserveCountMax
             else {
                 note(.unfinishedReserve, fact.name, Int(clamping: fact.byteCount))
-                try fileSystem.unlink(path(fact.name))
                 continue
             }
             note(.reserve, fact.name, 0)
             prepared.append(
                 try ReservePlan.open(path(fact.name), number: next, byteCount: Int(fact.byteCount), in: fileSystem))
             next += 1
+        }
+        // From the end, because a gap that a crash left would look like a lost segment.
+        for fact in reserves.reversed() where !prepared.contains(where: { $0.number == fact.number }) {
+            try fileSystem.unlink(path(fact.name))
+            try fileSystem.synchronizeDirectory(directory)
         }
         let endFile = try openKnownEnd(isNewLog: replay.table.segments.isEmpty)
         try fileSystem.synchronizeDirectory(directory)
