@@ -231,11 +231,13 @@ def test_an_accepted_loss_keeps_the_bodies(own_cluster, names):
     node = fill(make(own_cluster))
     restart(node)
     run(node, "verify --deep")
+    # After a start, an older log can remain beside the new one.
+    restart(node)
     assert put(node, "/files/lost", bytes(300_000)).status == 200
     node.kill()
     bodies = set(node.data.glob("metadata/mx/??/??/*"))
-    for file in copies(node, *(f"metadata/kv/{name}" for name in names)):
-        file.unlink()
+    for name in names:
+        newest(node, name).unlink()
     assert is_refused(node) and ".log is missing" in node.log()
     (node.data / "metadata/kv/ACCEPT").touch()
     assert is_whole(node) and get(node, "/files/lost").status == 404

@@ -75,6 +75,21 @@ enum RocksDBDirectory {
         }
     }
 
+    /// Without SYNCED, the manifest still shows that the newest write-ahead log is gone, though not whether it held anything.
+    static func checkNewestLog(in path: String) throws(KeyValueStoreError) {
+        guard try RocksDBSyncedLengths.load(in: path).isEmpty else { return }
+        let names = try entries(of: path).filter { RocksDBFileName($0) != nil }
+        let expected = names.filter { $0.hasPrefix("MANIFEST-") }.map {
+            RocksDBLogFile.newestLogNumber(inManifest: "\(path)/\($0)")
+        }
+        guard let number = expected.max(),
+            !names.contains(where: { $0.hasSuffix(".log") && UInt64($0.dropLast(4)) ?? 0 >= number })
+        else { return }
+        throw KeyValueStoreError(
+            .corruption,
+            "the newest \(path)/*.log is missing, so acknowledged writes may be lost. See docs/operations/damaged-store.md")
+    }
+
     /// Where the damage is that a message of RocksDB reports without naming a file.
     static func placeOfDamage(in path: String, message: String) -> String? {
         let names = (try? entries(of: path).sorted()) ?? []

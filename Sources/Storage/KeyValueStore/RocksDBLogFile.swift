@@ -47,7 +47,8 @@ enum RocksDBLogFile {
 
     /// The offset of the first record in the file that is not what was written; `nil` when there is none, or when only the
     /// end is torn. Reads the whole file: for saying where the damage is once RocksDB has found it.
-    static func offsetOfDamage(in path: String) -> Int? {
+    /// - Parameter visit: gets each record before that offset, from its type on.
+    static func offsetOfDamage(in path: String, visit: (ArraySlice<UInt8>) -> Void = { _ in }) -> Int? {
         guard let size = try? RocksDBDirectory.size(of: path) else { return nil }
         for start in stride(from: 0, to: size, by: blockBytes) {
             let count = min(blockBytes, size - start)
@@ -61,10 +62,24 @@ enum RocksDBLogFile {
                 var checksum = RunningCRC32C()
                 for byte in block[(offset + 6)..<end] { checksum.update(byte) }
                 if checksum.masked != storedChecksum(block, at: offset) { return start + offset }
+                visit(block[(offset + 6)..<end])
                 offset = end
             }
         }
         return nil
+    }
+
+    /// The greatest log number that a flush or an opening has recorded. By then, RocksDB had created that log or a later one.
+    static func newestLogNumber(inManifest path: String) -> UInt64 {
+        var newest: UInt64 = 0
+        _ = offsetOfDamage(in: path) { record in
+            // A whole record whose first field has the tag of the log number, which is a varint (RocksDB's db/version_edit.h).
+            let fields = record.dropFirst(2)
+            guard record.starts(with: [1, 2]), let last = fields.firstIndex(where: { $0 < 0x80 }) else { return }
+            let number: UInt64 = fields[...last].reversed().reduce(0) { $0 << 7 | UInt64($1 & 0x7F) }
+            newest = max(newest, number)
+        }
+        return newest
     }
 
     private static func storedChecksum(_ block: [UInt8], at offset: Int) -> UInt32 {

@@ -88,6 +88,12 @@ package final class RocksDBStore: KeyValueStore {
         try RocksDBDirectory.checkLogs(in: path, prefix: "MANIFEST-")
     }
 
+    /// For a store that has been opened for writing. A checkpoint leaves out empty logs.
+    /// - Throws: `.corruption` if the newest write-ahead log has been lost together with the record of its length.
+    package static func checkNewestLog(in path: String) throws(KeyValueStoreError) {
+        try RocksDBDirectory.checkNewestLog(in: path)
+    }
+
     package func flush() throws(KeyValueStoreError) {
         try write { database, _ throws(KeyValueStoreError) in try database.flush() }
     }

@@ -51,14 +51,8 @@ package struct NodeDirectories: Sendable {
             // On a single node, the operator also accepts that a log of the store is missing or too short.
             try RocksDBStore.checkManifests(in: store.path)
             try fileSystem.removeAll("\(store.path)/\(RocksDBFileName.syncedLengths)")
-        } else if store.finding.mark?.lastPart == .bodies,
-            try !fileSystem.list(store.path).contains(where: { $0.hasSuffix(".log") || $0 == RocksDBFileName.syncedLengths })
-        {
-            // Once a single node has opened a store, it always has a log. Only SYNCED could show that the lost one was empty.
-            throw KeyValueStoreError(
-                .corruption,
-                "\(store.path)/*.log is missing, and so is \(RocksDBFileName.syncedLengths). Acknowledged writes may be lost. "
-                    + "See docs/operations/damaged-store.md")
+        } else if store.finding.mark?.lastPart == .bodies {
+            try RocksDBStore.checkNewestLog(in: store.path)
         }
     }
 
