@@ -162,12 +162,13 @@ import Testing
         }
     }
 
-    @Test("No orphan is deleted from a directory that has been swapped since the start")
+    @Test("A directory that has been swapped since the start keeps its orphans, and takes no body")
     func foreignDirectory() async throws {
         try await StoreFixture.run { fixture in
             let running = try fixture.open()
             _ = try await fixture.open().store([1])
             #expect(try await running.sweep { ids in ids.map { _ in false } }.held.count == 1)
+            await #expect(throws: ObjectDataStoreError.self) { try await running.store([2]) }
         }
     }
 

@@ -52,13 +52,8 @@ extension ObjectDataStore {
 
     private func decide(_ orphanCount: Int, _ bodyCount: Int) throws(FileSystemError) -> Bool {
         let (isHeld, isAllowed) = (try fileSystem.exists(layout.hold), try fileSystem.exists(layout.permission))
-        var isPlausible = OrphanLimit.isPlausible(orphanCount: orphanCount, bodyCount: bodyCount)
-        // Another store may have been mounted over this one. The origin ends with the 48 bits of the counter that this start wrote.
-        if isPlausible, orphanCount > 0, try fileSystem.exists(layout.start) {
-            let counter = try fileSystem.readFile(layout.start, byteCountMax: StartCounter.byteCount)
-            isPlausible =
-                counter.count == StartCounter.byteCount && counter.uint64(at: StartCounter.magic.count) << 16 == origin << 16
-        }
+        let isOurs = try counter.isOf(origin) == true
+        let isPlausible = OrphanLimit.isPlausible(orphanCount: orphanCount, bodyCount: bodyCount) && isOurs
         if isAllowed || orphanCount == 0 || isPlausible && !isHeld {
             if isHeld || isAllowed {
                 for path in [layout.hold, layout.permission] { try fileSystem.removeAll(path) }

@@ -13,6 +13,7 @@ package final class ObjectDataStore: Sendable {
     let layout: StoreLayout
     let fileSystem: any FileSystem
     let logger: Logger
+    let counter: StartCounter
     /// The origin of every body that this start of the store writes.
     package let origin: UInt64
     package let threads: NIOThreadPool
@@ -46,8 +47,8 @@ package final class ObjectDataStore: Sendable {
         self.fileSystem = fileSystem
         self.threads = threads
         self.logger = logger
-        let start = try StartCounter(layout: layout, fileSystem: fileSystem, beginning: beginning).countStart()
-        origin = UInt64(node) << 48 | start
+        counter = StartCounter(layout: layout, fileSystem: fileSystem, beginning: beginning)
+        origin = try UInt64(node) << 48 | counter.countStart()
     }
 
     /// An id that no body has had.
@@ -173,6 +174,12 @@ package final class ObjectDataStore: Sendable {
 
     /// Gives a whole, durable file its name, durably.
     func publish(_ temporary: String, as id: BodyID) throws(FileSystemError) {
+        // The directory's owner would delete the body as an orphan.
+        guard try counter.isOf(origin) != false else {
+            throw FileSystemError(
+                number: FileSystemError.Code.other.number, operation: "since the start, another store has replaced",
+                path: layout.root)
+        }
         let directory = Directory(of: id)
         try makeDirectory(directory)
         try publications.turns.withTurn(of: id) { () throws(FileSystemError) in

@@ -5,7 +5,7 @@ import FileAccess
 ///
 ///     0        8          16       20
 ///     │ RFSMSTRT │ count (LE) │ CRC32C │
-package struct StartCounter {
+package struct StartCounter: Sendable {
     package static let magic = Array("RFSMSTRT".utf8)
     package static let byteCount = 20
 
@@ -28,6 +28,19 @@ package struct StartCounter {
         return next
     }
 
+    /// Whether the file still holds the count of this origin. If not, another store has been mounted or moved over this one.
+    /// - Returns: nil if the file is missing or damaged.
+    func isOf(_ origin: UInt64) throws(FileSystemError) -> Bool? {
+        do {
+            return Self.decode(try fileSystem.readFile(layout.start, byteCountMax: Self.byteCount + 1)).map {
+                $0 == origin % (1 << 48)
+            }
+        } catch {
+            guard error.code == .notFound else { throw error }
+            return nil
+        }
+    }
+
     /// The last start's count; 0 in a new store.
     private func read() throws(ObjectDataStoreError) -> UInt64 {
         let bytes: [UInt8]
@@ -38,10 +51,8 @@ package struct StartCounter {
             try ensureEmpty()
             return 0
         }
-        guard bytes.count == Self.byteCount, bytes.starts(with: Self.magic),
-            bytes == Self.encode(bytes.uint64(at: Self.magic.count))
-        else { throw damaged("it is not a start counter, or its checksum is wrong") }
-        return bytes.uint64(at: Self.magic.count)
+        guard let count = Self.decode(bytes) else { throw damaged("it is not a start counter, or its checksum is wrong") }
+        return count
     }
 
     /// The counter is durable before the first directory is made, so a store without one that holds something has lost it.
@@ -54,6 +65,12 @@ package struct StartCounter {
 
     private func damaged(_ reason: String) -> ObjectDataStoreError {
         .damaged(file: layout.start, block: nil, reason: reason)
+    }
+
+    private static func decode(_ bytes: [UInt8]) -> UInt64? {
+        guard bytes.count == byteCount else { return nil }
+        let count = bytes.uint64(at: magic.count)
+        return bytes == encode(count) ? count : nil
     }
 
     private static func encode(_ count: UInt64) -> [UInt8] {
