@@ -217,10 +217,12 @@ import Testing
         try expect(.lostEnd, file: last, offset: 0)
     }
 
-    @Test("lost-end: the reserves reveal a last segment that was deleted together with the known end")
-    func lostSegmentAndKnownEnd() throws {
+    @Test("lost-end: a last segment that was lost together with the known end is refused", arguments: [false, true])
+    func lostSegmentAndKnownEnd(isDeleted: Bool) throws {
         let last = fixture.path(try fill(fixture).durableEnd.segment)
-        for path in [last, String(fixture.path(1).dropLast(3)) + "end"] { try fixture.disk.unlink(path) }
+        for path in [last, String(fixture.path(1).dropLast(3)) + "end"] {
+            try changeFile(path) { try isDeleted ? fixture.disk.unlink(path) : $0.truncate(to: 0) }
+        }
         try expect(.lostEnd, file: last, offset: 0)
     }
 

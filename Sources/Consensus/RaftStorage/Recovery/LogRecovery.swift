@@ -192,11 +192,11 @@ struct LogRecovery {
                 offset: knownEnd.segment == segment.number ? position.offset : 0,
                 "the segment was durable up to byte \(knownEnd.offset), but has been deleted, emptied or overwritten")
         }
-        // Reserves are numbered without gaps, and only the known end could show that the missing file was one of them.
-        if knownEnd == nil, let ahead, ahead.number > segment.number + 1, !settings.acceptsLostEnd {
+        // Reserves have no gaps and are never empty. Only the known end could show that the lost file was one of them.
+        if knownEnd == nil, let ahead, ahead.number > segment.number + 1 || ahead.byteCount == 0, !settings.acceptsLostEnd {
             throw LogRefusal(
                 .lostEnd, file: LogFormat.segmentName(segment.number + 1), offset: 0,
-                "the segment has been deleted, and may have been in use")
+                "the segment has been deleted or emptied, and may have been in use")
         }
         let isOpening = end == LogFormat.blockByteCount
         guard cutEnd > end || aheadEnd > 0 || isOpening else {
