@@ -13,6 +13,10 @@ struct RegressionTests {
 
     static let findings = [
         Finding(
+            scenario: "default", seed: 205,
+            testDescription:
+                "A node with a stalled applier took clients again as soon as a snapshot was waiting for that applier"),
+        Finding(
             scenario: "crashes", seed: 1,
             testDescription:
                 "A bounded read waited for its minimum index, and was served long after the state had become too old for it"),

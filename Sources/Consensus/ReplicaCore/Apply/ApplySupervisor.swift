@@ -14,7 +14,9 @@ struct ApplySupervisor: Sendable {
     mutating func look(_ sizes: LogSizes, _ transfer: inout LeadershipTransfer, _ local: inout LocalNode) {
         watch.look(
             applied: local.applied, handed: local.core.isApplying ? local.core.handedToApply : nil,
-            isRestoring: local.restore.preparation != nil, isBehind: local.entriesBeforeReady != nil,
+            isRestoring: local.restore.preparation != nil,
+            // A snapshot that waits for a stalled applier makes it look idle.
+            isBehind: local.entriesBeforeReady != nil || local.applied < local.core.baseIndex,
             othersApplied: local.successorsAhead().map(\.applied).max() ?? .zero, at: local.now)
         local.core.isApplyStalled = watch.isStalled
         if watch.isStalled, local.isLeader { handOver(&transfer, &local) }
