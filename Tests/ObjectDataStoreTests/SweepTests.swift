@@ -167,6 +167,9 @@ import Testing
         try await StoreFixture.run { fixture in
             let running = try fixture.open()
             _ = try await fixture.open().store([1])
+            #expect(try await !running.mayDelete(orphanCount: 0, of: 1))
+            #expect(try await running.sweep { ids in ids.map { _ in false } }.held.count == 1)
+            _ = try fixture.disk.open("\(StoreFixture.root)/SWEEP", .createNew)
             #expect(try await running.sweep { ids in ids.map { _ in false } }.held.count == 1)
             await #expect(throws: ObjectDataStoreError.self) { try await running.store([2]) }
         }

@@ -53,8 +53,9 @@ extension ObjectDataStore {
     private func decide(_ orphanCount: Int, _ bodyCount: Int) throws(FileSystemError) -> Bool {
         let (isHeld, isAllowed) = (try fileSystem.exists(layout.hold), try fileSystem.exists(layout.permission))
         let isOurs = try counter.isOf(origin) == true
-        let isPlausible = OrphanLimit.isPlausible(orphanCount: orphanCount, bodyCount: bodyCount) && isOurs
-        if isAllowed || orphanCount == 0 || isPlausible && !isHeld {
+        let isPlausible = OrphanLimit.isPlausible(orphanCount: orphanCount, bodyCount: bodyCount)
+        // Neither the caller's explanations nor the operator's permission apply to another store's files.
+        if isOurs, isAllowed || orphanCount == 0 || isPlausible && !isHeld {
             if isHeld || isAllowed {
                 for path in [layout.hold, layout.permission] { try fileSystem.removeAll(path) }
                 try fileSystem.synchronizeDirectory(layout.root)
@@ -63,13 +64,15 @@ extension ObjectDataStore {
             heldOrphans.store(0, ordering: .relaxed)
             return true
         }
+        if orphanCount == 0 { return false }
         if heldOrphans.exchange(orphanCount, ordering: .relaxed) == 0 {
+            let advice =
+                isOurs
+                ? "check that kv_path is correct; to delete them, create the file \(layout.permission)"
+                : "\(layout.start) has changed since the start; put the right directory back, and restart the node"
             logger.error(
                 "orphaned bodies are held back: they may have been written with a different metadata store",
-                metadata: [
-                    "orphaned": "\(orphanCount)", "bodies": "\(bodyCount)",
-                    "advice": "check that kv_path is correct; to delete them, create the file \(layout.permission)",
-                ])
+                metadata: ["orphaned": "\(orphanCount)", "bodies": "\(bodyCount)", "advice": "\(advice)"])
         }
         if !isHeld { try Self.holdOrphans(in: layout.root, fileSystem: fileSystem) }
         return false
