@@ -39,6 +39,18 @@ struct ApplyStallTests {
         #expect(verdict(pause: 1..<101) { _ in 3 } == 103)
     }
 
+    @Test("A snapshot that waits for the applier does not hide a stall, and a slow installation is none", arguments: [1, 3])
+    func snapshotArrives(appliedLater: UInt64) {
+        var watch = ApplyWatch(patience: 3000)
+        for tenth in UInt64(0)..<50 {
+            let isInstalling = tenth >= 10
+            watch.look(
+                applied: LogIndex(tenth < 20 ? 1 : appliedLater), handed: isInstalling ? nil : LogIndex(3), isRestoring: false,
+                isBehind: isInstalling, othersApplied: LogIndex(9), at: ClockReading.zero.adding(milliseconds: tenth * 100))
+        }
+        #expect(watch.isStalled == (appliedLater == 1))
+    }
+
     @Test("A leader hands over once, and refuses requests until it applies again", arguments: [false, true])
     func handOver(isOld: Bool) throws {
         let (cluster, old) = try ready(version: isOld ? .first : .newest)

@@ -50,7 +50,8 @@ package struct ApplyWatch: Sendable {
             if aloneMilliseconds >= patience || (hasMoved || handed == nil) && !isBehind() { isStalled = false }
             return
         }
-        guard !hasMoved, handed != nil, var current = wait else {
+        // An arriving snapshot clears `handed`, but is installed only after the batch that this wait is for.
+        guard !hasMoved, var current = wait, handed != nil || isBehind() else {
             wait = handed.map { Wait(target: $0) }
             return
         }
