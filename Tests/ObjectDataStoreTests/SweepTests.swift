@@ -162,11 +162,13 @@ import Testing
         }
     }
 
-    @Test("A directory that has been swapped since the start keeps its orphans, and takes no body")
+    @Test("A directory that has been swapped since the start keeps its bodies, and takes no new one")
     func foreignDirectory() async throws {
         try await StoreFixture.run { fixture in
             let running = try fixture.open()
-            _ = try await fixture.open().store([1])
+            let body = try await fixture.open().store([1])
+            await running.delete([body.id])
+            #expect(try await !running.saveExplained([body.id], upTo: 1))
             #expect(try await !running.mayDelete(orphanCount: 0, of: 1))
             #expect(try await running.sweep { ids in ids.map { _ in false } }.held.count == 1)
             _ = try fixture.disk.open("\(StoreFixture.root)/SWEEP", .createNew)

@@ -28,6 +28,7 @@ extension ObjectDataStore {
         try await perform { [self] () throws(ObjectDataStoreError) -> Bool in
             do throws(FileSystemError) {
                 guard try linkAsideIfKeeping(orphans) else { return false }
+                try ensureNotSwapped()
                 try fileSystem.unlink(layout.keep)
                 try fileSystem.synchronizeDirectory(layout.root)
             } catch { throw ObjectDataStoreError(error) }

@@ -31,6 +31,7 @@ extension ObjectDataStore {
     package func saveExplained(_ ids: Set<BodyID>, upTo index: UInt64) async throws(ObjectDataStoreError) -> Bool {
         try await perform { [self] () throws(ObjectDataStoreError) in
             attempt { () throws(FileSystemError) in
+                try ensureNotSwapped()
                 if ids.isEmpty {
                     for path in [layout.explained, layout.explained + ".new"] { try fileSystem.removeAll(path) }
                 } else {

@@ -69,7 +69,7 @@ extension ObjectDataStore {
             let advice =
                 isOurs
                 ? "check that kv_path is correct; to delete them, create the file \(layout.permission)"
-                : "\(layout.start) has changed since the start; put the right directory back, and restart the node"
+                : "\(layout.start) is missing or has changed since the start; check that the right disk is mounted"
             logger.error(
                 "orphaned bodies are held back: they may have been written with a different metadata store",
                 metadata: ["orphaned": "\(orphanCount)", "bodies": "\(bodyCount)", "advice": "\(advice)"])

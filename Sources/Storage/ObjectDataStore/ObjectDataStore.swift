@@ -93,7 +93,13 @@ package final class ObjectDataStore: Sendable {
     /// Failures are logged; a body that is not there is none.
     package func delete(_ bodies: [BodyID]) async {
         let outcome = await attempt { [self] () throws(ObjectDataStoreError) in
-            try ObjectDataStoreError.files { () throws(FileSystemError) in _ = try linkAsideIfKeeping(bodies) }
+            try ObjectDataStoreError.files { () throws(FileSystemError) in
+                // A lack of descriptors fails many uploads, which must still be able to clean up.
+                do throws(FileSystemError) { try ensureNotSwapped() } catch {
+                    if error.code != .tooManyOpenFiles { throw error }
+                }
+                _ = try linkAsideIfKeeping(bodies)
+            }
             for id in bodies { unlessNeeded(id) { removeLogged(layout.body(id)) } }
         }
         if case .failure(let error) = outcome {
@@ -172,14 +178,19 @@ package final class ObjectDataStore: Sendable {
         }
     }
 
-    /// Gives a whole, durable file its name, durably.
-    func publish(_ temporary: String, as id: BodyID) throws(FileSystemError) {
-        // The directory's owner would delete the body as an orphan.
+    /// Throws if another store has been mounted or moved over this one. Its owner would delete new bodies as orphans, and may need
+    /// those that this node is done with: a restored cluster has the same ids.
+    func ensureNotSwapped() throws(FileSystemError) {
         guard try counter.isOf(origin) != false else {
             throw FileSystemError(
                 number: FileSystemError.Code.other.number, operation: "since the start, another store has replaced",
                 path: layout.root)
         }
+    }
+
+    /// Gives a whole, durable file its name, durably.
+    func publish(_ temporary: String, as id: BodyID) throws(FileSystemError) {
+        try ensureNotSwapped()
         let directory = Directory(of: id)
         try makeDirectory(directory)
         try publications.turns.withTurn(of: id) { () throws(FileSystemError) in
