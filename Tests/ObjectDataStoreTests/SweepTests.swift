@@ -162,11 +162,12 @@ import Testing
         }
     }
 
-    @Test("A directory that has been swapped since the start keeps its bodies, and takes no new one")
-    func foreignDirectory() async throws {
+    @Test("A directory that has been swapped since the start keeps its bodies, and takes no new one", arguments: [true, false])
+    func foreignDirectory(hasCounter: Bool) async throws {
         try await StoreFixture.run { fixture in
             let running = try fixture.open()
             let body = try await fixture.open().store([1])
+            if !hasCounter { try fixture.disk.unlink("\(StoreFixture.root)/START") }
             await running.delete([body.id])
             #expect(try await !running.saveExplained([body.id], upTo: 1))
             #expect(try await !running.mayDelete(orphanCount: 0, of: 1))

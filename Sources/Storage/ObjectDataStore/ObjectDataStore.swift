@@ -181,9 +181,9 @@ package final class ObjectDataStore: Sendable {
     /// Throws if another store has been mounted or moved over this one. Its owner would delete new bodies as orphans, and may need
     /// those that this node is done with: a restored cluster has the same ids.
     func ensureNotSwapped() throws(FileSystemError) {
-        guard try counter.isOf(origin) != false else {
+        guard try counter.isOf(origin) == true else {
             throw FileSystemError(
-                number: FileSystemError.Code.other.number, operation: "since the start, another store has replaced",
+                number: FileSystemError.Code.other.number, operation: "START is lost, or another store has replaced",
                 path: layout.root)
         }
     }
