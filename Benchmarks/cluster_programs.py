@@ -163,5 +163,5 @@ class Programs(Rates):
             add(f"{what}: {side}, longest", max(found["max_us"] for found in self.found[side, what]) / 1000, "ms", target)
         count = self.bench.options.objects // 10
         with OursForPrograms(self.directory) as side:
-            found = run_load(side.command("expire", 256, keys=count, seconds=5 + count / 3500))
+            found = run_load(side.command("expire", 256, keys=count, seconds=5 + count / 1000))
         add(f"{count} leases end at once: until the last object is gone", found["max_us"] / 1000, "ms")
