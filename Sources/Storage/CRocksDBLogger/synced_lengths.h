@@ -82,10 +82,12 @@ class SyncedLengths {
     // Returns whether the file is now up to date or gone.
     bool save(bool isDurable) {
         if (descriptor < 0 || opened.isLost()) {
+            // First, because reading the id needs a descriptor.
+            if (descriptor >= 0) close(descriptor);
+            descriptor = -1;
             // A copy of this store gets our lengths, and is then refused for what it lacks. Another store must keep its own.
             const std::string found = readIdentity();
             if (!identity.empty() && !found.empty() && found != identity) return false;
-            if (descriptor >= 0) close(descriptor);
             descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
             opened = OpenedFile(path);
             isDurable = true;
