@@ -162,16 +162,34 @@ def test_a_worker_fails_until_the_bodies_are_back_in_place(site, tmp_path, engin
     assert own.start().has("first") and own.has("second")
 
 
-def test_an_upload_fails_if_a_copy_replaces_its_file(site, tmp_path):
+@pytest.mark.parametrize("fate", ["replaced", "emptied", "shortened"])
+def test_an_upload_fails_if_another_program_tampers_with_its_file(site, tmp_path, fate):
     own = site().put("first")
     temporary = own.paths["mx_path"] / "tmp"
     with bodies.PiecewisePut(own.node, "/photos/first", 2 << 20) as upload:
         upload.send(bytes(1 << 20))
         (path,) = wait_until(lambda: list(temporary.iterdir()), 60, "the body is being written")
-        os.replace(shutil.copy(path, tmp_path), path)
+        # The node writes nothing more until the rest arrives.
+        wait_until(lambda: path.stat().st_size > 1 << 20, 60, "the first half is in the file")
+        if fate == "replaced":
+            os.replace(shutil.copy(path, tmp_path), path)
+        else:
+            os.truncate(path, 0 if fate == "emptied" else 1 << 19)
         upload.send(bytes(1 << 20))
         assert upload.reply().status == 500
     assert own.has("first")
+
+
+def test_uploads_survive_the_removal_of_the_empty_temporary_directory(site, tmp_path):
+    own = site().put("first")
+    root = own.paths["mx_path"]
+    (root / "tmp").rmdir()
+    assert own.put("second").has("second")
+    # The mount point of a disk that has gone stays empty.
+    root.rename(tmp_path / "original")
+    root.mkdir()
+    assert bodies.put(own.node, "/photos/third", BODY).status >= 500
+    assert not list(root.iterdir())
 
 
 @pytest.mark.parametrize("engine", ["local", "replicated"])

@@ -116,6 +116,21 @@ import Testing
         }
     }
 
+    @Test("Neither an error nor one wrong answer makes a store count as swapped")
+    func swapNeedsEvidence() async throws {
+        try await StoreFixture.run { fixture in
+            let store = try fixture.open()
+            let cases: [(answers: [FileSystemError.Code], isSwapped: Bool)] = [
+                ([.io, .io], false), ([.notFound], false), ([.notFound, .io], false), ([.notFound, .notFound], true),
+            ]
+            for (answers, isSwapped) in cases {
+                for answer in answers { fixture.disk.inject(.failure(answer), atNext: "open") }
+                #expect(store.isSwapped == isSwapped, "\(answers)")
+                fixture.disk.disarm()
+            }
+        }
+    }
+
     @Test("Without descriptors, writing and reading fail as something to try again")
     func tooManyOpenFiles() async throws {
         try await StoreFixture.run { fixture in

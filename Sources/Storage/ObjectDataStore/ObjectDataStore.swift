@@ -195,6 +195,18 @@ package final class ObjectDataStore: Sendable {
         }
     }
 
+    /// The directory is empty most of the time, so a program that cleans up may have removed it.
+    func createTemporaryFile(_ path: String) throws(FileSystemError) -> any File {
+        do throws(FileSystemError) {
+            return try fileSystem.open(path, .createNew)
+        } catch {
+            guard error.code == .notFound else { throw error }
+        }
+        try ensureNotSwapped()
+        try makeIfMissing(layout.temporaryDirectory)
+        return try fileSystem.open(path, .createNew)
+    }
+
     /// Whether the root still has the counter that this start wrote.
     func isInPlace() throws(FileSystemError) -> Bool {
         guard let file = counterFile.withLock({ $0 }), !file.isLost(byteCountMin: StartCounter.byteCount) else { return false }

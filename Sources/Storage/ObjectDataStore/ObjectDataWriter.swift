@@ -64,7 +64,7 @@ package final class ObjectDataWriter: Sendable {
         self.store = store
         do throws(FileSystemError) {
             permit = try DescriptorAllowance.bodies.take(for: path)
-            file = try store.fileSystem.open(path, .createNew)
+            file = try store.createTemporaryFile(path)
         } catch {
             throw ObjectDataStoreError(error)
         }
@@ -231,6 +231,7 @@ package final class ObjectDataWriter: Sendable {
                 let first = batch.offset / UInt64(BodyFormat.blockByteCount)
                 let checksums = unsafe BodyFormat.blockChecksums(content, id: id, firstBlock: first)
                 let place = UInt64(BodyFormat.headerByteCount) + batch.offset
+                try ensureFileIsWhole(upTo: place)
                 if batch.offset < Self.writebackByteCount {
                     try unsafe file.write(content, at: place)
                 } else {
@@ -306,15 +307,22 @@ package final class ObjectDataWriter: Sendable {
         precondition(UInt64(blockChecksums.count) == BodyFormat.blockCount(length: body.length))
         try ObjectDataStoreError.files { () throws(FileSystemError) in
             let contentEnd = UInt64(BodyFormat.headerByteCount) + body.length
-            try file.write(BodyFormat.ending(body, blockChecksums: blockChecksums), at: contentEnd)
+            let ending = BodyFormat.ending(body, blockChecksums: blockChecksums)
+            try ensureFileIsWhole(upTo: contentEnd)
+            try file.write(ending, at: contentEnd)
             try file.synchronize()
             if body.length > Self.writebackByteCount { file.startWriteback(from: 0, byteCount: contentEnd) }
-            // The rename goes by name, and would publish a partial copy that has taken the file's place.
-            guard !file.isLost(byteCountMin: Int(contentEnd)) else {
-                throw FileSystemError(
-                    number: FileSystemError.Code.other.number, operation: "another program has removed or replaced", path: path)
-            }
+            try ensureFileIsWhole(upTo: contentEnd + UInt64(ending.count))
             try store.publish(path, as: id)
+        }
+    }
+
+    /// Called before each write, which would hide a truncation behind a hole, and before the rename, which goes by name and would
+    /// publish a partial copy that has taken the file's place. Blocks.
+    private func ensureFileIsWhole(upTo end: UInt64) throws(FileSystemError) {
+        guard !file.isLost(byteCountMin: Int(end)) else {
+            throw FileSystemError(
+                number: FileSystemError.Code.other.number, operation: "another program has removed, replaced or truncated", path: path)
         }
     }
 }
