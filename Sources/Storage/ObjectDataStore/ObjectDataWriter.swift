@@ -320,6 +320,9 @@ package final class ObjectDataWriter: Sendable {
     /// Called before each write, which would hide a truncation behind a hole, and before the rename, which goes by name and would
     /// publish a partial copy that has taken the file's place. Blocks.
     private func ensureFileIsWhole(upTo end: UInt64) throws(FileSystemError) {
+        guard file.isLost(byteCountMin: Int(end)) else { return }
+        // Some FUSE file systems report an old size until the file is synced.
+        try file.synchronize()
         guard !file.isLost(byteCountMin: Int(end)) else {
             throw FileSystemError(
                 number: FileSystemError.Code.other.number, operation: "another program has removed, replaced or truncated", path: path)
