@@ -325,7 +325,8 @@ package final class ObjectDataWriter: Sendable {
         try file.synchronize()
         guard !file.isLost(byteCountMin: Int(end)) else {
             throw FileSystemError(
-                number: FileSystemError.Code.other.number, operation: "another program has removed, replaced or truncated", path: path)
+                number: FileSystemError.Code.other.number, operation: "another program has removed, replaced or truncated",
+                path: path)
         }
     }
 }
