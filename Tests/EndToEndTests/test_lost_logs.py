@@ -130,13 +130,18 @@ def test_a_copy_that_takes_the_place_of_a_running_store_keeps_its_files(own_clus
     assert is_whole(node)
 
 
-def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_path):
+@pytest.mark.parametrize("is_id_readable", [True, False])
+def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_path, is_id_readable):
     node = write_objects(quiet_node(own_cluster))
     node.stop()
     node.data.rename(tmp_path / "real")
     restart(node)
     assert put(node, "/other", b"").status == 200
     node.data.rename(tmp_path / "new")
+    identity = tmp_path / "real/metadata/kv/IDENTITY"
+    if not is_id_readable:
+        identity.rename(tmp_path / "identity")
+        identity.mkdir()
     (tmp_path / "real").rename(node.data)
     patterns = ("metadata/kv/[0-9]*", "metadata/kv/SYNCED", "metadata/*/MARK", "DIRECTORIES")
     files = copies(node, *patterns)
@@ -144,6 +149,9 @@ def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_pa
         run(node, "verify --deep")
     node.stop()
     assert copies(node, *patterns) == files
+    if not is_id_readable:
+        newest(node, "IDENTITY").rmdir()
+        (tmp_path / "identity").rename(node.data / "metadata/kv/IDENTITY")
     assert is_whole(node)
 
 

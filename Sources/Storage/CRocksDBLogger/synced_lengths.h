@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <bit>
 #include <mutex>
+#include <optional>
 
 // From CChecksum, whose header is for C.
 extern "C" uint32_t cchecksum_crc32c(uint32_t crc, const void *bytes, size_t count);
@@ -33,7 +34,7 @@ class SyncedLengths {
         // That file may belong to another user, or be a hard link that a copy of the store shares.
         if (!isKept) {
             unlink(path.c_str());
-            identity = readIdentity();
+            identity = readIdentity().value_or("");
         }
         isKept = true;
         save(true);
@@ -86,8 +87,9 @@ class SyncedLengths {
             if (descriptor >= 0) close(descriptor);
             descriptor = -1;
             // A copy of this store gets our lengths, and is then refused for what it lacks. Another store must keep its own.
-            const std::string found = readIdentity();
-            if (!identity.empty() && !found.empty() && found != identity) return false;
+            // If the id cannot be read, the next call tries again.
+            const std::optional<std::string> found = readIdentity();
+            if (!identity.empty() && found != identity && found != "") return false;
             descriptor = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);
             opened = OpenedFile(path);
             isDurable = true;
@@ -103,14 +105,16 @@ class SyncedLengths {
         return (unlink(path.c_str()) == 0 || errno == ENOENT) && syncDirectory();
     }
 
-    // RocksDB's random id of the store that is in the directory now. Empty if it cannot be read.
-    std::string readIdentity() const {
+    // RocksDB's random id of the store that is in the directory now. Empty if there is none, and nullopt after any other error.
+    std::optional<std::string> readIdentity() const {
         const int file = open((directory + "/IDENTITY").c_str(), O_RDONLY | O_CLOEXEC);
-        if (file < 0) return "";
+        if (file < 0 && errno == ENOENT) return "";
+        if (file < 0) return std::nullopt;
         char text[64];
         const ssize_t count = read(file, text, sizeof text);
         close(file);
-        return std::string(text, std::max<ssize_t>(count, 0));
+        if (count < 0) return std::nullopt;
+        return std::string(text, count);
     }
 
     // The directory stays open, so that this also works when the process has run out of descriptors.
