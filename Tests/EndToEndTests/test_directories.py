@@ -177,14 +177,14 @@ def test_an_upload_fails_if_another_program_tampers_with_its_file(site, tmp_path
             os.truncate(path, 0 if fate == "emptied" else 1 << 19)
         upload.send(bytes(1 << 20))
         assert upload.reply().status == 500
-    assert own.has("first")
+    assert own.has("first") and "truncated the file of an upload" in own.node.log()
 
 
 def test_uploads_survive_the_removal_of_the_empty_temporary_directory(site, tmp_path):
     own = site().put("first")
     root = own.paths["mx_path"]
     (root / "tmp").rmdir()
-    assert own.put("second").has("second")
+    assert own.put("second").has("second") and "recreated the directory for uploads" in own.node.log()
     # The mount point of a disk that has gone stays empty.
     root.rename(tmp_path / "original")
     root.mkdir()

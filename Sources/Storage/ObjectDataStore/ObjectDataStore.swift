@@ -204,6 +204,7 @@ package final class ObjectDataStore: Sendable {
         }
         try ensureNotSwapped()
         try makeIfMissing(layout.temporaryDirectory)
+        logger.warning("recreated the directory for uploads", metadata: ["path": "\(layout.temporaryDirectory)"])
         return try fileSystem.open(path, .createNew)
     }
 

@@ -1,5 +1,6 @@
 package import BodyIdentity
 import FileAccess
+import Logging
 package import NIOCore
 import Synchronization
 
@@ -323,10 +324,10 @@ package final class ObjectDataWriter: Sendable {
         guard file.isLost(byteCountMin: Int(end)) else { return }
         // Some FUSE file systems report an old size until the file is synced.
         try file.synchronize()
-        guard !file.isLost(byteCountMin: Int(end)) else {
-            throw FileSystemError(
-                number: FileSystemError.Code.other.number, operation: "another program has removed, replaced or truncated",
-                path: path)
-        }
+        guard file.isLost(byteCountMin: Int(end)) else { return }
+        let cause = "another program has removed, replaced or truncated"
+        // A cluster passes on only the kind of a failure, so the cause is logged where it occurs.
+        store.logger.warning("\(cause) the file of an upload", metadata: ["path": "\(path)"])
+        throw FileSystemError(number: FileSystemError.Code.other.number, operation: cause, path: path)
     }
 }
