@@ -33,9 +33,10 @@ struct StoreFixture {
         }
     }
 
-    func open(beginning: UInt32 = 0) throws(ObjectDataStoreError) -> ObjectDataStore {
-        try ObjectDataStore(
-            root: Self.root, fileSystem: disk, node: 7, threads: threads,
+    func open(beginning: UInt32 = 0, through wrapper: SlowDisk? = nil) throws(ObjectDataStoreError) -> ObjectDataStore {
+        let fileSystem: any FileSystem = if let wrapper { wrapper } else { disk }
+        return try ObjectDataStore(
+            root: Self.root, fileSystem: fileSystem, node: 7, threads: threads,
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, beginning: beginning)
     }
 
