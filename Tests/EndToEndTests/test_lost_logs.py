@@ -141,7 +141,8 @@ def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_pa
     identity = tmp_path / "real/metadata/kv/IDENTITY"
     if not is_id_readable:
         identity.rename(tmp_path / "identity")
-        identity.mkdir()
+        # Opening a link to itself fails even for root, as it does without free descriptors.
+        identity.symlink_to("IDENTITY")
     (tmp_path / "real").rename(node.data)
     patterns = ("metadata/kv/[0-9]*", "metadata/kv/SYNCED", "metadata/*/MARK", "DIRECTORIES")
     files = copies(node, *patterns)
@@ -150,7 +151,6 @@ def test_a_store_that_is_mounted_too_late_is_not_overwritten(own_cluster, tmp_pa
     node.stop()
     assert copies(node, *patterns) == files
     if not is_id_readable:
-        newest(node, "IDENTITY").rmdir()
         (tmp_path / "identity").rename(node.data / "metadata/kv/IDENTITY")
     assert is_whole(node)
 

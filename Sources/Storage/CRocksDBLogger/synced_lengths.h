@@ -15,7 +15,7 @@
 extern "C" uint32_t cchecksum_crc32c(uint32_t crc, const void *bytes, size_t count);
 
 // The file may claim less than is on the disk, but never more. So a length is written after the sync that it reports, and needs no
-// sync of its own, while an entry is durably removed before its log is deleted. If the file cannot be updated, it is removed.
+// sync of its own, while an entry is durably removed before its log is deleted. If our file cannot be updated, it is removed.
 class SyncedLengths {
   public:
     explicit SyncedLengths(const std::string &directory) : directory(directory), path(directory + "/SYNCED") {}
