@@ -11,6 +11,7 @@ import threading
 
 from support import bodies
 from support.bulk import put_many
+from support.cluster import wait_until
 
 # Kinds, and for how many seconds each lasts. The election timeout is one to two seconds.
 KINDS = {
@@ -307,8 +308,8 @@ class Faults:
 
         def end():
             # The members know another disk under this id: it may never be taken for a voter again. An operator leaves it out.
-            status = node.status()
-            if status is None or status["state"] not in ("forming", "waiting"):
+            status = wait_until(node.status, 60, f"node {node.number} answers after it came back with a wiped disk")
+            if status["state"] not in ("forming", "waiting"):
                 raise AssertionError(f"node {node.number} came back with a wiped disk, and is {status}")
             node.stop()
             self.note(f"node {node.number} was refused under its old id, and is left out")
