@@ -251,7 +251,8 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
     fresh.run(restore)
     fresh.cluster.start()
     wait_until(lambda: sum(row["role"] != "learner" for row in nodes[0].status()["nodes"]) == 3, 120, "three voters")
-    fresh.run(check)
+    # The doctor comes last, and objects only to the default keys that this test uses.
+    assert re.findall(r"^FAILURE \((\w+)", fresh.run(check, succeeds=False), re.MULTILINE) == ["credentials"]
     assert everything(nodes[2]) == before
     put(make_client(nodes[1]), "plain", "after the restore")
     assert not outside.keys()
