@@ -73,6 +73,11 @@ install_programs() {
 # would add a user and a sudo rule, and enable the services of Ceph, LVM and smartd.
 install_ceph() (
     [[ -d .build/ceph ]] && exit 0
+    if ! command -v apt-get >/dev/null; then
+        echo "There is no apt, which fetches Ceph as the tests' outside store." >&2
+        echo "For script/test, install any S3 store and name it in RUSTFS_TEST_STORE (see script/test --help)." >&2
+        exit 1
+    fi
     echo "Unpacking Debian's Ceph into .build/ceph" >&2
     mkdir -p .build
     work=$(mktemp -d "$PWD/.build/ceph-XXXXXX")

@@ -6,12 +6,14 @@ import subprocess
 import pytest
 from support.cluster import ROOT
 
+REQUIREMENTS = 'source script/packages.sh; require_swift; install_packages "${build_packages[@]}"'
+
 
 @pytest.fixture
 def check(tmp_path):
     """Checks the requirements on a system without apt, whose compiler finds all headers but `lacking`."""
 
-    def run(rocksdb="9.10.0", library="librocksdb.a", symbols="", swift="6.3.1", lacking="none.h"):
+    def run(rocksdb="9.10.0", library="librocksdb.a", symbols="", swift="6.3.1", lacking="none.h", script=REQUIREMENTS):
         for folder in "bin", "include/rocksdb", "lib64":
             (tmp_path / folder).mkdir(parents=True)
         for name in "bash", "dirname", "realpath", "sed", "paste", "sort", "grep", "cat", "uname", "git", "readelf":
@@ -23,10 +25,10 @@ def check(tmp_path):
             parts = zip(["MAJOR", "MINOR", "PATCH"], rocksdb.split("."), strict=True)
             (tmp_path / "include/rocksdb/version.h").write_text("".join(f"#define ROCKSDB_{name} {n}\n" for name, n in parts))
         (tmp_path / "lib64" / library).write_text(symbols)
-        script = 'source script/packages.sh; require_swift; install_packages "${build_packages[@]}"'
+        shutil.copytree(ROOT / "script", tmp_path / "script")
         environment = {"PATH": str(tmp_path / "bin"), "RUSTFS_ROCKSDB_PREFIX": str(tmp_path)}
         command = ["bash", "-euo", "pipefail", "-c", script]
-        return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+        return subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
 
     return run
 
@@ -52,3 +54,8 @@ def test_a_complete_system_needs_no_apt(check, version):
 def test_what_is_missing_is_named(check, system, message):
     done = check(**system)
     assert done.returncode == 1 and message in done.stderr and "Install" in done.stderr, done.stderr
+
+
+def test_the_tests_ask_for_an_outside_store_before_they_build(check):
+    done = check(script="script/test")
+    assert done.returncode == 1 and "RUSTFS_TEST_STORE" in done.stderr and "Building" not in done.stderr, done.stderr
