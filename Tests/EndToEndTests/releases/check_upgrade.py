@@ -126,6 +126,11 @@ def restart(node, binary, traffic):
     print(f"Restarting node {node.number} with {binary}")
     assert node.stop() == 0
     traffic.advance()
+    # The page says to delete these for a downgrade, and that the previous release also runs with them.
+    if binary == PREVIOUS and node.number % 2:
+        for pattern in "metadata/kv/SYNCED", "raft/log/*.end":
+            (file,) = node.data.glob(pattern)
+            file.unlink()
     node.binary = binary
     node.cluster.wait_until_ready(120, [node.start()])
     if node in traffic.nodes:
