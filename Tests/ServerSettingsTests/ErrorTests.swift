@@ -158,7 +158,7 @@ struct ErrorTests {
     /// Changes to a good replication section: text to replace, its replacement, and the error.
     static let wrongReplications: [(String, String, String)] = [
         ("node_id: 1", "node_id: 9", "t.yaml:8: metadata.replication.node_id: is 9, which is not among the nodes (1, 2, 3)"),
-        ("node_id: 1", "node_id: 0", "t.yaml:8: metadata.replication.node_id: is 0; it must be at least 1"),
+        ("node_id: 1", "node_id: 0", "t.yaml:8: metadata.replication.node_id: is 0; it must be between 1 and \(Int.max)"),
         ("node_id: 1", "node_id: one", "t.yaml:8: metadata.replication.node_id: is 'one'; it must be a whole number"),
         ("    node_id: 1\n", "", "t.yaml:3: metadata.replication.node_id: is missing"),
         (

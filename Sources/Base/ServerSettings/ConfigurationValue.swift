@@ -165,13 +165,7 @@ extension ValueType<UInt64> {
     /// The id of a node: a positive number that fits a signed one, as other systems store ids.
     static var nodeID: Self {
         let integer = ValueType<Int>.integer(1...Int.max)
-        return Self("integer from 1") { (raw) throws(ValueProblem) in
-            do throws(ValueProblem) {
-                return UInt64(try integer.parse(raw))
-            } catch {
-                throw ValueProblem(error.message.replacing("between 1 and \(Int.max)", with: "at least 1"))
-            }
-        }
+        return Self("integer from 1") { (raw) throws(ValueProblem) in UInt64(try integer.parse(raw)) }
     }
 }
 
