@@ -138,6 +138,13 @@ struct JoinTests {
         #expect(leader.commands[add] == nil)
     }
 
+    @Test("A join gets no id that commands would refuse")
+    func greatestId() throws {
+        let cluster = try TestCluster.east()
+        _ = cluster.command(.add(NodeID(UInt64(Int64.max)), address: [65]), on: try #require(cluster.leader))
+        try cluster.expectRefusal(of: .join(JoinRequest(disk: 50, site: "east")), .conflict, "no id is left")
+    }
+
     @Test("No command gives a reader a vote, and a voter cannot simply leave")
     func roles() throws {
         let cluster = try TestCluster.east()

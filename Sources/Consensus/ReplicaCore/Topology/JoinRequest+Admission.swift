@@ -94,7 +94,7 @@ extension JoinRequest {
         var greatest = max(local.topology.assigned.last?.upperBound ?? 0, local.newcomer?.node.rawValue ?? 0)
         for member in local.members + former { greatest = max(greatest, member.node.rawValue) }
         for other in local.configured { greatest = max(greatest, other.node.rawValue) }
-        guard greatest < UInt64.max else { throw .because(.conflict, "no id is left after that of node \(greatest)") }
+        guard greatest < Int64.max else { throw .because(.conflict, "no id is left after that of node \(greatest)") }
         return NodeID(greatest + 1)
     }
 
