@@ -132,6 +132,25 @@ def test_wrong_listings_do_not_cost_a_backup_its_bodies(start, outside, tmp_path
     assert list(outside.segments()) == segments
 
 
+def test_a_restore_does_not_rely_on_a_dropped_claim_that_is_still_listed(start, outside, tmp_path):
+    node, path = start(), tmp_path / "file.snap"
+    segments = write(node, outside, "wanted")
+    content = node.client().request("GET", "/far/wanted").body
+    claim = backups.create(node, path, with_data=False)["claim"]
+    keys = outside.keys(claim)
+    assert node.client().request("DELETE", "/far/wanted").status == 204
+    wait_until(lambda: stores(node)["stores"][0]["claimed"]["copies"] == 1, 60, lambda: stores(node))
+    with outside.proxy.fault("slow", content=b"/bodies/") as deletion:
+        assert rustfs_admin("store", "drop-claim", claim, "--yes", node=node).code == 0
+        deletion.wait()
+        with outside.proxy.fault("revived", revive=keys):
+            done = rustfs_admin("metadata", "snapshot", "restore", "--path", str(path), "--yes", node=node)
+            assert done.code == 0, done
+    wait_until(lambda: set(segments).isdisjoint(outside.segments()), 60, outside.segments)
+    answer = node.client().request("GET", "/far/wanted")
+    assert answer.status == 200 and answer.body == content
+
+
 def test_the_scrub_covers_backups_and_doubts_wrong_answers(start, outside, tmp_path):
     node = start(engine="local")
     write(node, outside, "live")

@@ -20,15 +20,15 @@ REFUSALS = {
     "full": (403, "QuotaExceeded"), "throttled": (503, "SlowDown"), "denied": (403, "InvalidAccessKeyId"), "broken": (500, "InternalError"),
     "missing": (404, "NoSuchKey"),
 }
-WRONG_LISTINGS = ("empty", "short", "stale")
+WRONG_LISTINGS = ("empty", "short", "stale", "revived")
 
 
 class Fault:
-    def __init__(self, kind, method, part, times, after, content, omit):
+    def __init__(self, kind, method, part, times, after, content, omit, revive):
         assert kind in ("down", "slow", "lost", "cut", "unkept", "twice", *REFUSALS, *WRONG_LISTINGS), f"there is no fault named {kind}"
         self.kind, self.part, self.times, self.after, self.content = kind, part, times, after, content
         self.method = method or ("PUT" if kind == "full" else None)
-        self.omit, self.first_listings = omit, {}
+        self.omit, self.revive, self.first_listings = omit, revive, {}
         self.hits = 0
         self.ended = threading.Event()
 
@@ -51,6 +51,13 @@ class Fault:
         if self.kind == "stale":
             return self.first_listings.setdefault(target, listing)
         entries = re.findall(rb"<Contents>.*?</Contents>", listing, re.DOTALL)
+        if self.kind == "revived":
+            query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(target).query))
+            keys = [key for key in self.revive if key.startswith(query.get("prefix", "")) and key > query.get("start-after", "")]
+            entries += [f"<Contents><Key>{key}</Key><Size>0</Size></Contents>".encode() for key in keys]
+            rest = re.sub(rb"<Contents>.*</Contents>|</ListBucketResult>", b"", listing, flags=re.DOTALL)
+            ordered = b"".join(sorted(entries, key=urllib.parse.unquote))
+            return re.sub(rb"<KeyCount>\d+", b"<KeyCount>%d" % len(entries), rest) + ordered + b"</ListBucketResult>"
         if self.omit:
             omitted = [entry for entry in entries if self.omit in urllib.parse.unquote(entry)]
         else:
@@ -82,7 +89,7 @@ class StoreProxy(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     @contextlib.contextmanager
-    def fault(self, kind, method=None, part="", times=None, after=0, content=b"", omit=""):
+    def fault(self, kind, method=None, part="", times=None, after=0, content=b"", omit="", revive=()):
         """Affects requests whose target contains `part` and whose body contains `content`, except the first `after`, at most `times`.
 
         down   resets the connection, and the store sees nothing
@@ -94,9 +101,10 @@ class StoreProxy(http.server.ThreadingHTTPServer):
         empty  answers a listing with 200 and no keys
         short  leaves out of a listing the keys that contain `omit`, or else ends it halfway
         stale  answers each listing as it did the first time in this block
+        revived adds the deleted keys in `revive` to listings, as Garage does while a replica lags
         The kinds in `REFUSALS` answer with that error, and `missing` only affects reads of a key. Of nested faults, the innermost wins.
         """
-        fault = Fault(kind, method, part, times, after, content, omit)
+        fault = Fault(kind, method, part, times, after, content, omit, revive)
         with self._lock:
             self._faults.insert(0, fault)
         try:

@@ -64,6 +64,32 @@ struct WrongAnswerTests {
         }
     }
 
+    @Test(arguments: [false, true]) func aDroppedClaimThatStaysListedVouchesForNothing(isOtherKept: Bool) throws {
+        let cluster = CollectingCluster()
+        let copy = cluster.put()
+        let file = try #require(try cluster.backup("a"))
+        if isOtherKept { _ = try file.backup("b") }
+        cluster.release(copy)
+        try cluster.collect()
+        let earlier = cluster.bucket.keys
+        try cluster.drop("a")
+        try cluster.collect()
+        cluster.bucket.shown = { keys, isListing in isListing ? keys.union(earlier) : keys }
+        #expect((try file.restored() != nil) == isOtherKept)
+        #expect(cluster.segmentCounts(copy) == [isOtherKept ? 2 : 0])
+    }
+
+    @Test func oneWrongAnswerDoesNotHideAVoucher() throws {
+        try forEachAnswer(.withoutBackup) { cluster, arm in
+            let copy = cluster.put()
+            let file = try #require(try cluster.backup("b"))
+            cluster.release(copy)
+            try cluster.collect()
+            arm()
+            #expect(try file.restored() != nil)
+        }
+    }
+
     @Test(arguments: Flaw.allCases) func noClaimIsAcceptedWhileListingsStayWrong(flaw: Flaw) {
         let cluster = CollectingCluster()
         cluster.bucket.shown = { keys, _ in flaw.spoil(keys, earlier: []) }

@@ -69,22 +69,40 @@ extension OutsideClaim {
         .put(askedKey) { .put(HorizonKey.sentinel(in: lineage)) { accept(heirs: history.drop { $0 != lineage }) } }
     }
 
-    /// - Parameter registered: the voucher keys that this claimant has put.
-    private func accept(heirs: ArraySlice<OutsideID>, registered: [String] = []) -> OutsideSteps<Bool> {
+    /// - Parameters:
+    ///   - registered: the voucher keys that this claimant has put.
+    ///   - dropped: claims that listings show, although they are gone.
+    private func accept(heirs: ArraySlice<OutsideID>, registered: [String] = [], dropped: [OutsideClaim] = [])
+        -> OutsideSteps<Bool>
+    {
         LineageSurvey.of(lineage, containing: [askedKey, HorizonKey.sentinel(in: lineage)]).then { survey in
             // An adopter that the state descends from obeys the claim that we take in the adopter's own lineage. Any other adopter
             // disregards the claims of its own descendants here, so those prove nothing.
             let isObeyed = survey.adopters.allSatisfy { heirs.contains($0) }
-            let vouchers = survey.claims.filter { $0.firstIndex <= firstIndex }.compactMap { $0.narrowed(to: index) }.filter {
-                $0.isAccepted && (isObeyed || heirs.contains($0.holder))
-            }
+            let accepted: OutsideSteps<Bool> = .put(acceptedKey) { .done(true) }
+            if isObeyed && survey.horizon <= firstIndex { return accepted }
+            let vouchers = survey.claims.filter {
+                $0.firstIndex <= firstIndex && $0.isAccepted && (isObeyed || heirs.contains($0.holder)) && !dropped.contains($0)
+            }.compactMap { claim in claim.narrowed(to: index).map { (claim: claim, key: $0.voucherKey) } }
             // A voucher must be seen after it was registered.
-            let isVouchedFor = !Set(survey.voucherKeys + registered).isDisjoint(with: vouchers.map(\.voucherKey))
-            if isVouchedFor || (isObeyed && survey.horizon <= firstIndex) { return .put(acceptedKey) { .done(true) } }
+            let known = Set(survey.voucherKeys + registered)
+            if let voucher = vouchers.first(where: { known.contains($0.key) })?.claim {
+                return voucher.stands.then {
+                    $0 ? accepted : accept(heirs: heirs, registered: registered, dropped: dropped + [voucher])
+                }
+            }
             // A cluster's claim outlasts those of its backups, so one key serves them all.
-            let lasting = vouchers.first { Self.cluster(named: $0.name) != nil }
-            guard let key = (lasting ?? vouchers.first)?.voucherKey else { return .done(false) }
-            return .put(key) { accept(heirs: heirs, registered: registered + [key]) }
+            let lasting = vouchers.first { Self.cluster(named: $0.claim.name) != nil }
+            guard let key = (lasting ?? vouchers.first)?.key else { return .done(false) }
+            return .put(key) { accept(heirs: heirs, registered: registered + [key], dropped: dropped) }
+        }
+    }
+
+    /// Reads the keys, because Garage lists deleted ones for as long as a replica lags. One 404 may be wrong.
+    private var stands: OutsideSteps<Bool> {
+        // An owner's claim has only one key.
+        .each((index == 0 ? [askedKey] : keys)[...], from: true) { stands, key in
+            stands ? StoreSteps.exists(key).then { $0 ? .done(true) : StoreSteps.exists(key) } : .done(false)
         }
     }
 
