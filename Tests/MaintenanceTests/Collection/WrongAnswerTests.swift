@@ -79,6 +79,20 @@ struct WrongAnswerTests {
         #expect(cluster.segmentCounts(copy) == [isOtherKept ? 2 : 0])
     }
 
+    @Test func aClusterRenewsItsDroppedClaimThatStaysListed() throws {
+        let cluster = CollectingCluster()
+        let copy = cluster.put()
+        let child = try #require(try cluster.restored())
+        let earlier = cluster.bucket.keys
+        try cluster.drop(child.claimName)
+        cluster.bucket.shown = { keys, isListing in isListing ? keys.union(earlier) : keys }
+        #expect(try child.collect().problem == nil)
+        cluster.bucket.shown = { keys, _ in keys }
+        cluster.release(copy)
+        try cluster.collect()
+        #expect(cluster.segmentCounts(copy) == [2])
+    }
+
     @Test func oneWrongAnswerDoesNotHideAVoucher() throws {
         try forEachAnswer(.withoutBackup) { cluster, arm in
             let copy = cluster.put()

@@ -99,7 +99,7 @@ extension OutsideClaim {
     }
 
     /// Reads the keys, because Garage lists deleted ones for as long as a replica lags. One 404 may be wrong.
-    private var stands: OutsideSteps<Bool> {
+    var stands: OutsideSteps<Bool> {
         // An owner's claim has only one key.
         .each((index == 0 ? [askedKey] : keys)[...], from: true) { stands, key in
             stands ? StoreSteps.exists(key).then { $0 ? .done(true) : StoreSteps.exists(key) } : .done(false)

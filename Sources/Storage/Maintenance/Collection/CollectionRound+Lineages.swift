@@ -162,8 +162,11 @@ extension CollectionRound {
         read { (_, record) throws(MetadataReadError) in
             let claims = record.ancestorClaims(named: clusterName, holder: lineage)
             return .each(claims[...], from: report) { report, claim in
-                LineageSurvey.of(claim.lineage).then { survey in
-                    if survey.claims.contains(where: { $0.name == claim.name && $0.isAccepted }) { return .done(report) }
+                let standing: OutsideSteps<Bool> = LineageSurvey.of(claim.lineage).then { survey in
+                    survey.claims.first { $0.name == claim.name && $0.isAccepted }?.stands ?? .done(false)
+                }
+                return standing.then { stands in
+                    if stands { return .done(report) }
                     var loss = report
                     loss.problem =
                         "this cluster's claim on lineage \(claim.lineage) was dropped, so copies may be gone; scrub the store"
