@@ -176,7 +176,7 @@ def test_most_of_a_store_is_deleted_only_after_a_confirmation(start, outside):
     assert outside_metric(node, "unconfirmed_deletions") == len(outside.segments()) == 1000
     assert rustfs_admin("store", "confirm-deletion", "far", "--yes", node=node).code == 0
     wait_until(lambda: outside_metric(node, "unconfirmed_deletions") == 0, 120, lambda: stores(node))
-    assert not outside.segments()
+    assert not outside.readable("/bodies/")
 
 
 @pytest.mark.long

@@ -159,11 +159,10 @@ def test_a_claim_is_dropped_in_the_stores_that_work(nodes, stores, tmp_path):
     assert stores["hasty"].keys(claim)
     with stores["far"].proxy.fault("denied"):
         done = rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1])
-    wait_until(lambda: not stores["hasty"].keys(claim), 60, stores["hasty"].keys)
-    assert stores["far"].keys(claim)
+    assert stores["far"].readable(claim) and not stores["hasty"].readable(claim)
     assert done.code != 0 and "may remain in far" in done.err and "InvalidAccessKeyId" in done.err, done
     assert rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1]).code == 0
-    wait_until(lambda: not stores["far"].keys(claim), 60, stores["far"].keys)
+    assert not stores["far"].readable(claim)
 
 
 def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, outside):

@@ -120,5 +120,4 @@ def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(
     for key in ("early", "live"):
         assert request(new, "GET", f"/far/{key}").status == 200
     cluster.run("store", "drop-claim", name, "--yes", node=new)
-    # Garage lists a deleted key until all of its replicas have heard of the deletion.
-    wait_until(lambda: not outside.keys(name + "."), 60, outside.keys)
+    assert not outside.readable(name + ".")

@@ -44,6 +44,17 @@ class OutsideBucket:
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
         return dict(sorted((entry["Key"], entry["Size"]) for page in pages for entry in page.get("Contents", []) if part in entry["Key"]))
 
+    def readable(self, part):
+        """The listed keys that also exist. Garage lists a deleted key until all of its replicas have heard of the deletion."""
+        found = []
+        for key in self.keys(part):
+            try:
+                self.get(key)
+            except self.s3.exceptions.NoSuchKey:
+                continue
+            found.append(key)
+        return found
+
     def segments(self):
         return self.keys("/bodies/")
 
