@@ -1,7 +1,11 @@
 """A promoted cluster keeps its outside bodies, whatever the old one does."""
 
+import contextlib
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
-from support.admin import ask
+from support import backups
+from support.admin import ask, rustfs_admin
 from support.cluster import wait_until
 from support.outside import place, stores_section
 from test_outside_collection import stores, wait_for_problem, write
@@ -52,6 +56,61 @@ def test_a_promotion_of_a_node_without_a_site_claims_its_bodies_first(start, out
     remove_and_collect(old, outside)
     cluster.wait_until_ready(nodes=[new.start()])
     assert request(new, "GET", "/far/shared").status == 200
+
+
+def leave_uncommitted_entries(leader):
+    def attempt(number):
+        with contextlib.suppress(OSError), contextlib.closing(leader.client(timeout=2)) as client:
+            client.request("PUT", f"/far/unanswered-{number}", body=b"")
+
+    for node in leader.cluster.nodes:
+        if node is not leader:
+            node.kill()
+    with ThreadPoolExecutor(200) as pool:
+        list(pool.map(attempt, range(200)))
+    leader.kill()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("keeper", "stays_shorter"), [("renewal", False), ("backup", False), ("backup", True)])
+def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail(own_cluster, outside, tmp_path, keeper, stays_shorter):
+    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 10}\n"
+    cluster = own_cluster(3, extra=extra, storage={"cache_bytes": 0}, raft={"election_timeout_ms": 3000}).start()
+    new = cluster.wait_for_leader()
+    old = [node for node in cluster.nodes if node is not new]
+    assert request(new, "PUT", "/far").status == 200
+    place(new, "far", "far")
+    shared = write(new, outside, "shared")
+    leave_uncommitted_entries(new)
+    cluster.wait_until_ready(nodes=[node.start() for node in old])
+    assert request(old[0], "DELETE", "/far/shared").status == 204
+    released = old[0].status()["applied_index"]
+    for node in old:
+        node.stop()
+
+    with outside.proxy.fault("denied", "PUT", part="superseded/"):
+        promote_when_possible(new.start(), str(new.number))
+        name = "cluster-" + stores(new)["lineage"]
+        claim = [key for key in outside.keys(name) if f"/{name[8:]}/" not in key]
+        assert int(claim[-1].rpartition("/")[2][:16], 16) >= released
+        if keeper == "backup":
+            backups.create(new, tmp_path / "file.snap", with_data=False)
+            new.stop()
+        for key in claim:
+            outside.delete(key)
+        if keeper == "renewal":
+            wait_until(lambda: outside.readable(name + ".accepted"), 60, lambda: stores(new))
+            new.stop()
+
+    cluster.wait_until_ready(nodes=[node.start() for node in old])
+    eventually(lambda: rustfs_admin("metadata", "remove-node", "--id", str(new.number), "--yes", node=old[0]))
+    # A claim on the tail's end alone would lose the body in a longer log, and stop the collector in a shorter one.
+    for number in range(0 if stays_shorter else 300):
+        assert request(old[0], "PUT", f"/far/filler-{number}").status == 200
+    later = write(old[0], outside, "later")
+    assert request(old[0], "DELETE", "/far/later").status == 204
+    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old[0]))
+    assert set(shared) <= set(outside.segments())
 
 
 @pytest.mark.long

@@ -19,7 +19,9 @@ extension ReplicatedStateMachine {
         var metadata = try MetadataStateMachine(loading: transaction)
         let lineage = succession.lineage
         let first = old.takesEpoch(of: succession) ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
-        try metadata.promote(as: lineage, at: milliseconds, lacking: lacking, first: first, in: transaction)
+        try metadata.promote(
+            as: lineage, at: milliseconds, committed: succession.committed.rawValue, lacking: lacking, first: first,
+            in: transaction)
         self = try ReplicatedStateMachine(loading: transaction, supporting: max(old.version, .newest))
         let learners = succession.survivors.map(\.node).filter { $0 != succession.founder }
         let genesis = Genesis(

@@ -4,15 +4,6 @@ import Testing
 
 @Suite("A running cluster whose claim an operator has dropped")
 struct RenewalTests {
-    private func found(from old: CollectingCluster, at index: UInt64, committed: UInt64) throws -> CollectingCluster {
-        let (new, lineage) = (old.clone(), OutsideID.unused())
-        let taking = ClaimTaking(promotingTo: lineage, of: old.state.lineages, at: index, committed: committed)
-        try #require(try old.run(taking.steps(in: "far")))
-        new.index = index
-        new.state.lineages.leave(for: lineage, at: index, stores: ["far"])
-        return new
-    }
-
     @Test(arguments: [false, true]) func anOwnerRenewsItsClaim(isListed: Bool) throws {
         let cluster = CollectingCluster()
         try cluster.collect()
@@ -20,48 +11,59 @@ struct RenewalTests {
         try cluster.drop(cluster.claimName)
         cluster.bucket.shown = { keys, isListing in isListing && isListed ? keys.union(earlier) : keys }
         _ = try cluster.run(cluster.round())
-        withKnownIssue("A round takes the owner's key in a listing as proof that it exists.") {
-            #expect(cluster.bucket.keys.contains(OutsideClaim.ownerKey(of: cluster.state.lineage)))
-        } when: {
-            isListed
-        }
+        #expect(cluster.bucket.keys.contains(OutsideClaim.ownerKey(of: cluster.state.lineage)))
     }
 
-    @Test(arguments: [false, true]) func aRangeIsRenewedWhole(isDropped: Bool) throws {
-        let old = CollectingCluster()
+    @Test func aRangeIsRenewedWhole() throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        try old.drop(new.claimName)
+        #expect(try new.run(new.round()).problem == nil)
         try old.collect()
-        let copy = old.put()
-        let new = try found(from: old, at: old.index + 10, committed: old.index)
-        old.release(copy)
-        old.index += 20
-        if isDropped { try old.drop(new.claimName) }
-        let problem = try new.collect().problem
-        try old.collect()
-        withKnownIssue("The start of a range is only in the store, so a renewal claims only its end.") {
-            #expect(old.segmentCounts(copy) == [2] || problem != nil)
-        } when: {
-            isDropped
-        }
+        #expect(old.segmentCounts(copy) == [2])
     }
 
-    @Test(arguments: [false, true]) func theStartDoesNotStandForTheRange(isDropped: Bool) throws {
+    @Test func aLateRangeIsReportedOnce() throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        try old.drop(new.claimName)
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [0])
+        #expect(try new.run(new.round()).problem?.contains("scrub") == true)
+        #expect(try new.run(new.round()).problem == nil)
+    }
+
+    @Test func theStartDoesNotStandForTheRange() throws {
         let old = CollectingCluster()
         try old.collect()
         let committed = old.index
         let copy = old.put()
-        let new = try found(from: old, at: old.index, committed: committed)
-        if isDropped {
-            let range = OutsideClaim(
-                name: new.claimName, lineage: old.state.lineage, index: old.index, holder: new.state.lineage)
-            old.bucket.keys.subtract(range.reachingBack(to: committed).keys)
-        }
-        let problem = try new.collect().problem
+        let new = try old.founding(at: old.index, committed: committed)
+        let range = OutsideClaim(name: new.claimName, lineage: old.state.lineage, index: old.index, holder: new.state.lineage)
+        old.bucket.keys.subtract(range.reachingBack(to: committed).keys)
+        #expect(try new.run(new.round()).problem == nil)
         old.release(copy)
         try old.collect()
-        withKnownIssue("A renewal takes any claim with the cluster's name for the one that it needs.") {
-            #expect(old.segmentCounts(copy) == [2] || problem != nil)
-        } when: {
-            isDropped
-        }
+        #expect(old.segmentCounts(copy) == [2])
+    }
+
+    @Test func theEndDoesNotStandForTheRange() throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        let end = OutsideClaim(name: new.claimName, lineage: old.state.lineage, index: new.index, holder: new.state.lineage)
+        try old.drop(new.claimName)
+        old.bucket.keys.formUnion(end.keys)
+        try new.collect()
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [2])
+    }
+
+    @Test func aStoppedClusterRenewsItsClaims() throws {
+        let old = CollectingCluster()
+        let copy = old.put()
+        let new = try #require(try old.restored())
+        try new.clone().collect()
+        try old.drop(new.claimName)
+        #expect(try new.run(new.round()).isStopped)
+        old.release(copy)
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [2])
     }
 }

@@ -54,7 +54,8 @@ struct ApplyHarness {
     /// Makes the state that of a promoted cluster, whose change feed begins with its first entry.
     mutating func promote(lacking: [BodyID] = [], at milliseconds: UInt64 = 1_000) throws {
         let transaction = store.makeTransaction()
-        try machine.promote(as: OutsideID(high: 9, low: 9), at: milliseconds, lacking: lacking, in: transaction)
+        try machine.promote(
+            as: OutsideID(high: 9, low: 9), at: milliseconds, committed: index, lacking: lacking, in: transaction)
         index = machine.appliedIndex
         try store.commit(transaction, durability: .synced)
         try reload()

@@ -1,4 +1,5 @@
 import BodyIdentity
+import InMemoryStorage
 import KeyValueStore
 import MetadataState
 import Testing
@@ -162,5 +163,24 @@ import Testing
         let ancestor = try #require(lineages[store: "far"].others.first)
         #expect(lineages.own != old && ancestor.id == old && ancestor.forkIndex == fork)
         #expect(ancestor.phase == .adopted && ancestor.finalRound == nil)
+    }
+
+    @Test("From cluster version 14, the state records which entries the old cluster may lack", arguments: [false, true])
+    func tail(hasEpoch: Bool) throws {
+        var (promoted, saved) = try (ApplyHarness(.unversioned), ApplyHarness(.unversioned))
+        let (old, new) = (OutsideID(high: 1, low: 1), OutsideID(high: 2, low: 2))
+        try promoted.make(.outside(.register(store: "far", id: old, lineage: old)))
+        try saved.make(.outside(.register(store: "far", id: old, lineage: old)))
+        let (committed, last) = (promoted.index - 1, promoted.index)
+        var machine = try MetadataStateMachine(loading: promoted.store.makeSnapshot())
+        try machine.promote(
+            as: new, at: 1_000, committed: committed, lacking: [], first: hasEpoch ? (1 << 40, 1 << 40) : nil,
+            in: promoted.store.makeTransaction())
+        try StateAmendment.apply(
+            [.branch(new, committed: committed, version: ClusterVersion(hasEpoch ? 14 : 13))], to: saved.store)
+        try saved.reload()
+        let ancestors = [machine, saved.machine].map { $0.outside?.lineages[store: "far"].others.first }
+        #expect(ancestors.map { $0?.forkIndex } == [last, committed])
+        #expect(ancestors.allSatisfy { $0?.tail == (hasEpoch ? committed...last : nil) })
     }
 }

@@ -176,7 +176,7 @@ package final class OutsideCollector: Sendable {
             let owed = try engine.publication.view().outside?.lineages[store: store].owedClaims ?? []
             let found = try await perform(LineageSurvey.all, in: store).flatMap(\.claims)
             let unwritten = owed.filter { claim in !found.contains { $0.keys == claim.keys } }
-            for claim in found + unwritten { claims.append((store, claim)) }
+            for claim in found.withoutLateRanges + unwritten { claims.append((store, claim)) }
         }
         return claims
     }

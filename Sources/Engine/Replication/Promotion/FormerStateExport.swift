@@ -72,7 +72,8 @@ package struct FormerStateExport: Sendable {
     private func write(_ state: FormerState, _ request: BackupRequest, program: String) async throws -> BackupFile {
         let (store, cluster) = (state.store, BackupHeader.Cluster(of: state.machine.state))
         if state.machine.outside != nil, state.committed < state.machine.appliedIndex {
-            try StateAmendment.apply([.branch(.random(), committed: state.committed.rawValue)], to: store)
+            let version = state.machine.state.version
+            try StateAmendment.apply([.branch(.random(), committed: state.committed.rawValue, version: version)], to: store)
         }
         let folder = "\(bodiesPath)/\(ObjectDataStore.formerBodiesName)"
         defer { try? node.fileSystem.removeAll(folder) }

@@ -69,10 +69,8 @@ package struct LineageFork: Sendable {
     /// Their index does not matter: no round runs in a lineage with a conflict, and any claim stops an adopter.
     package func prepare(_ record: CollectionRecord) -> OutsideSteps<Void> {
         let name = OutsideClaim.name(ofCluster: next)
-        let claims =
-            record.ancestorClaims(named: name, holder: next) + [
-                OutsideClaim(name: name, lineage: own, index: index, holder: next)
-            ]
+        let ancestors = record.others.filter(\.isAncestor) + [OtherLineage(own, forkIndex: index)]
+        let claims = ancestors.map { $0.tailClaim(named: name) ?? $0.claim(named: name, holder: next) }
         let keys = [HorizonKey.conflict(in: own)] + claims.flatMap(\.keys)
         return .each(keys[...], from: ()) { _, key in StoreSteps.put(key) }
     }

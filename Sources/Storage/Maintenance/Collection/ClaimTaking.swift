@@ -37,14 +37,39 @@ package struct ClaimTaking: Sendable {
         let first = committed.map { max($0, record.horizon) } ?? index
         // A release without ranges reads only a range's end, so its start gets a claim too.
         let start = first < index ? [OutsideClaim(name: name, lineage: own, index: first, holder: claim.holder)] : []
-        let claims = record.ancestorClaims(named: name, holder: claim.holder) + [claim.reachingBack(to: first)] + start
+        let ancestors = record.ancestorClaims(named: name, holder: claim.holder)
+        let tails = record.tailClaims(named: name)
+        let history = ancestors.map(\.lineage) + [own]
+        // A range does not name its holder. Ranges come last, so that a claimant who crashes leaves one that does.
+        let tail = { @Sendable (claim: OutsideClaim) in tails.first { $0.lineage == claim.lineage } }
+        let claims =
+            ancestors.filter { tail($0) == nil } + [claim.reachingBack(to: first)] + start
+            + ancestors.filter { tail($0) != nil }
         // A cluster made from the backup must see that the lineage has an owner, even before the owner's first round.
         let owning = StoreSteps.put(OutsideClaim(ownerOf: own).askedKey, unless: successor != nil)
         let taking = OutsideSteps<Bool>.each(claims[...], from: true) { isWhole, claim in
-            isWhole ? claim.take(history: claims.map(\.lineage)) : .done(false)
+            isWhole ? take(claim, tail: tail(claim), history: history) : .done(false)
         }
         return requireCollectorsBucket(store).then { _ in owning }.then { _ in taking }.then { isWhole in
-            StoreSteps.delete(isWhole ? [] : claims.flatMap(\.keys)).then { _ in .done(isWhole) }
+            StoreSteps.delete(isWhole ? [] : (claims + tails).flatMap(\.keys)).then { _ in .done(isWhole) }
+        }
+    }
+
+    /// A late range holds what is left, and often nothing is gone, so the claim on the fork index decides then.
+    private func take(_ claim: OutsideClaim, tail: OutsideClaim?, history: [OutsideID]) -> OutsideSteps<Bool> {
+        guard let tail else { return claim.take(history: history) }
+        return tail.take(history: history).then { isInTime in
+            if isInTime { return .done(true) }
+            let isRestore = successor != nil && committed == nil
+            return claim.take(history: history).then { $0 && isRestore ? isHeldByAnother(tail) : .done($0) }
+        }
+    }
+
+    /// If it is not, a round may be deleting there right now, and a restore has to copy the bodies.
+    private func isHeldByAnother(_ tail: OutsideClaim) -> OutsideSteps<Bool> {
+        LineageSurvey.of(tail.lineage).then { survey in
+            let others = survey.claims.filter { $0.name != name && $0.includes(tail) }
+            return StoreSteps.existing(among: others.map(\.askedKey)).then { .done(!$0.isEmpty) }
         }
     }
 
@@ -58,7 +83,20 @@ package struct ClaimTaking: Sendable {
 
 extension CollectionRecord {
     func ancestorClaims(named name: String, holder: OutsideID) -> [OutsideClaim] {
-        others.filter(\.isAncestor).map { OutsideClaim(name: name, lineage: $0.id, index: $0.forkIndex, holder: holder) }
+        others.filter(\.isAncestor).map { $0.claim(named: name, holder: holder) }
+    }
+
+    func tailClaims(named name: String) -> [OutsideClaim] { others.compactMap { $0.tailClaim(named: name) } }
+}
+
+extension OtherLineage {
+    func claim(named name: String, holder: OutsideID) -> OutsideClaim {
+        OutsideClaim(name: name, lineage: id, index: forkIndex, holder: holder)
+    }
+
+    /// Includes the fork index. A claim on that index alone would look like a clone's to an owner whose log is shorter.
+    func tailClaim(named name: String) -> OutsideClaim? {
+        tail.map { OutsideClaim(name: name, lineage: id, index: $0.upperBound, holder: id).reachingBack(to: $0.lowerBound) }
     }
 }
 

@@ -2,8 +2,6 @@ package import MetadataState
 
 /// The part of a round that concerns ancestors and adopted lineages.
 extension CollectionRound {
-    private var clusterName: String { OutsideClaim.name(ofCluster: lineage) }
-
     // MARK: Adopting
 
     /// The delay lets members and reads finish with a replaced state, and lets an owner that is still alive renew its claim.
@@ -149,30 +147,11 @@ extension CollectionRound {
     }
 
     private func leave(_ other: OtherLineage) -> OutsideSteps<Void> {
-        let claim = OutsideClaim(name: clusterName, lineage: other.id, index: other.forkIndex, holder: lineage)
-        // A promotion may have claimed a range, whose start is only in the store.
+        let claim = other.claim(named: clusterName, holder: lineage)
+        // The state may not know of all that its promotion has claimed.
         return LineageSurvey.of(other.id).then { survey in
-            let ranges = survey.claims.filter { $0.name == claim.name && $0.stem != claim.stem }
-            return StoreSteps.delete(claim.keys + ranges.flatMap(\.keys))
+            let claims = survey.claims.filter { $0.name == claim.name } + [claim, other.tailClaim(named: claim.name) ?? claim]
+            return StoreSteps.delete(Set(claims.flatMap(\.keys)).sorted())
         }.then { _ in write(.forget, other.id, index: other.adoptionIndex) }
-    }
-
-    /// Takes this cluster's claims again if someone has dropped them, and reports it if that came too late.
-    func renewClaims(_ report: Report) -> OutsideSteps<Report> {
-        read { (_, record) throws(MetadataReadError) in
-            let claims = record.ancestorClaims(named: clusterName, holder: lineage)
-            return .each(claims[...], from: report) { report, claim in
-                let standing: OutsideSteps<Bool> = LineageSurvey.of(claim.lineage).then { survey in
-                    survey.claims.first { $0.name == claim.name && $0.isAccepted }?.stands ?? .done(false)
-                }
-                return standing.then { stands in
-                    if stands { return .done(report) }
-                    var loss = report
-                    loss.problem =
-                        "this cluster's claim on lineage \(claim.lineage) was dropped, so copies may be gone; scrub the store"
-                    return claim.take(history: claims.map(\.lineage) + [lineage]).then { [loss] in .done($0 ? report : loss) }
-                }
-            }
-        }
     }
 }

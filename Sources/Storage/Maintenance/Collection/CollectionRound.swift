@@ -65,8 +65,8 @@ package struct CollectionRound: Sendable {
         surveyAndNote(lineage).then { survey in
             read { (state, record) throws(MetadataReadError) in
                 let reason = reasonToStop(survey, record, applied: try state.appliedIndex())
-                return StoreSteps.put(ownerKey, unless: survey.hasOwner).then { _ in
-                    if let reason { return stop(because: reason, survey) }
+                return renewOwnersClaim(survey).then { _ in
+                    if let reason { return stop(because: reason, survey).then { renewClaims($0) } }
                     return chooseHorizon(from: record.horizon, after: nil).then {
                         collect(upTo: $0.index, $0.isLagging, survey)
                     }
@@ -110,7 +110,8 @@ package struct CollectionRound: Sendable {
 
     func isOld(_ milliseconds: UInt64) -> Bool { passed >= milliseconds && passed - milliseconds >= keepMilliseconds }
 
-    private var ownerKey: String { OutsideClaim(ownerOf: lineage).askedKey }
+    var clusterName: String { OutsideClaim.name(ofCluster: lineage) }
+    var ownerKey: String { OutsideClaim(ownerOf: lineage).askedKey }
 
     static let outdated = EngineError(.unavailable, "a restore or another leader has overtaken the round")
 
@@ -210,7 +211,7 @@ package struct CollectionRound: Sendable {
             let page = try state.releasedCopies(in: store, after: last, countMax: StoreSteps.pageCount)
                 .filter { $0.release <= progress.horizon }
             var (next, due) = (progress, [CopyRecord]())
-            let ranges = progress.claims.filter { $0.firstIndex < $0.index }
+            let ranges = progress.claims.filter(\.isRange)
             for record in page {
                 if isHeld(record, progress) {
                     next.report.heldCount += 1

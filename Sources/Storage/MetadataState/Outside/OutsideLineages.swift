@@ -14,10 +14,16 @@ package struct OutsideLineages: FieldRecord {
     /// - Parameters:
     ///   - index: the index of the state in the lineage that it leaves.
     ///   - names: the stores in which it has live copies, and has therefore taken a claim.
-    package mutating func fork(to lineage: OutsideID, at index: UInt64, stores names: [String]) {
+    ///   - tail: from the last entry that is known to be committed to the last that the state has applied. Needs cluster version 14.
+    package mutating func fork(
+        to lineage: OutsideID, at index: UInt64, stores names: [String], tail: ClosedRange<UInt64>? = nil
+    ) {
         stores = names.sorted().map { name in
-            let older = self[store: name].others.filter(\.isAncestor).map { OtherLineage($0.id, forkIndex: $0.forkIndex) }
-            return CollectionRecord(store: name, others: older + [OtherLineage(own, forkIndex: index)])
+            let record = self[store: name]
+            let older = record.others.filter(\.isAncestor).map { OtherLineage($0.id, forkIndex: $0.forkIndex, tail: $0.tail) }
+            // A horizon is committed too.
+            let doubtful = tail?.clamped(to: record.horizon ... .max)
+            return CollectionRecord(store: name, others: older + [OtherLineage(own, forkIndex: index, tail: doubtful)])
         }
         own = lineage
     }
@@ -39,9 +45,10 @@ package struct OutsideLineages: FieldRecord {
 
     /// Goes on in a new lineage and adopts the old one. A clone or a superseded site may still be using that, so its owner's claim is
     /// left to the operator.
-    package mutating func leave(for next: OutsideID, at index: UInt64, stores names: [String]) {
+    package mutating func leave(for next: OutsideID, at index: UInt64, stores names: [String], tail: ClosedRange<UInt64>? = nil)
+    {
         let left = self
-        fork(to: next, at: index, stores: names)
+        fork(to: next, at: index, stores: names, tail: tail)
         succeed(left, stores: names, isSoleOwner: false)
     }
 
@@ -177,9 +184,14 @@ package struct OtherLineage: FieldRecord {
         case swept = 2
     }
 
+    /// In the phase: the tail follows the other fields.
+    private static let tailFlag: UInt8 = 0x80
+
     package var id: OutsideID
     /// Where our history left it, as an index of its own log. 0: it is not an ancestor.
     package var forkIndex: UInt64
+    /// If our history has entries that its log may lack: the last state that we share with it is one of these.
+    package let tail: ClosedRange<UInt64>?
     package var phase = Phase.inherited
     /// If this cluster owned it until a restore: our last round there. A later one is the work of a clone.
     package var finalRound: UInt64?
@@ -187,26 +199,40 @@ package struct OtherLineage: FieldRecord {
     package var adoptionIndex: UInt64 = 0
     package var adoptionMilliseconds: UInt64 = 0
 
-    package init(_ id: OutsideID, forkIndex: UInt64) { (self.id, self.forkIndex) = (id, forkIndex) }
+    package init(_ id: OutsideID, forkIndex: UInt64, tail: ClosedRange<UInt64>? = nil) {
+        (self.id, self.forkIndex) = (id, forkIndex)
+        self.tail = tail?.lowerBound == tail?.upperBound ? nil : tail
+    }
 
     package var isAncestor: Bool { forkIndex > 0 }
 
     package func append(to bytes: inout [UInt8]) {
         id.append(to: &bytes)
         bytes.appendLittleEndian(forkIndex)
-        bytes.append(phase.rawValue)
+        bytes.append(phase.rawValue | (tail == nil ? 0 : Self.tailFlag))
         bytes.appendOptional(finalRound)
         bytes.appendLittleEndian(adoptionIndex)
         bytes.appendLittleEndian(adoptionMilliseconds)
+        guard let tail else { return }
+        for index in [tail.lowerBound, tail.upperBound] { bytes.appendLittleEndian(index) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
         id = try OutsideID(&reader, bytes)
         forkIndex = try reader.readUInt64(bytes)
-        phase = try reader.readCode(bytes)
+        let code = try reader.readUInt8(bytes)
+        guard let phase = Phase(rawValue: code & ~Self.tailFlag) else { throw RecordDamage(reader.record, "a code is unknown") }
+        self.phase = phase
         finalRound = try reader.readNumber(bytes)
         adoptionIndex = try reader.readUInt64(bytes)
         adoptionMilliseconds = try reader.readUInt64(bytes)
+        guard code & Self.tailFlag != 0 else {
+            tail = nil
+            return
+        }
+        let (first, last) = try (reader.readUInt64(bytes), reader.readUInt64(bytes))
+        guard first < last else { throw RecordDamage(reader.record, "a lineage's tail is empty") }
+        tail = first...last
     }
 }
 

@@ -10,22 +10,23 @@ extension OutsideClaim {
     }
 
     /// Of the earliest state that is claimed. A range has no single holder, so it uses that field.
-    package var firstIndex: UInt64 {
-        guard holder.high == 0 else { return index }
-        return name.starts(with: Self.abandonedPrefix) || Self.cluster(named: name) ?? holder != holder ? holder.low : index
-    }
+    package var firstIndex: UInt64 { holder.high == 0 && Self.cluster(named: name) != holder ? holder.low : index }
+
+    package var isRange: Bool { firstIndex < index }
+
+    package func includes(_ other: OutsideClaim) -> Bool { firstIndex <= other.firstIndex && other.index <= index }
 
     /// The owner's log must have got this far. A promoted cluster's range may end in entries that were never committed.
     package var committedIndex: UInt64 { name.starts(with: Self.abandonedPrefix) ? index : firstIndex }
 
-    /// A cluster's claim, extended to the earlier states from that one on.
+    /// The same claim, extended to the earlier states from that one on.
     package func reachingBack(to first: UInt64) -> OutsideClaim {
         first < index ? OutsideClaim(name: name, lineage: lineage, index: index, holder: OutsideID(high: 0, low: first)) : self
     }
 
     /// A range stands for a log that ends differently from the owner's, and may complete a copy that the owner has given up.
     package func holdsUnfinished(_ record: CopyRecord) -> Bool {
-        firstIndex < index && record.copy.lineage == lineage && record.copy.birth <= index && firstIndex < record.release
+        isRange && record.copy.lineage == lineage && record.copy.birth <= index && firstIndex < record.release
     }
 
     /// The same claim with an empty range. It stops an adopter, but holds nothing and vouches for nothing.
@@ -34,6 +35,16 @@ extension OutsideClaim {
     }
 
     package var onlyPreventsAdoption: Bool { firstIndex > index }
+}
+
+extension [OutsideClaim] {
+    /// For operators, to whom a late range would make a complete backup look unfinished.
+    package var withoutLateRanges: [OutsideClaim] {
+        filter { claim in
+            claim.isAccepted || !claim.isRange
+                || !contains { $0.name == claim.name && $0.lineage == claim.lineage && !$0.isRange }
+        }
+    }
 }
 
 extension OutsideLineages {

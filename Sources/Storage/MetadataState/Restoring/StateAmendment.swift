@@ -23,8 +23,8 @@ package enum StateAmendment: Sendable {
     /// Begins the new lineage, with ancestors only in these stores. A restore through the log needs `ClusterVersion.lastGoodCopy`.
     case fork(OutsideID, claimed: Set<String>)
     /// Moves a state whose last entries may never have been committed to a lineage of its own. A claim on those entries would look
-    /// like a clone's to a cluster that goes on without them, and would stop its collector.
-    case branch(OutsideID, committed: UInt64)
+    /// like a clone's to a cluster that goes on without them, and would stop its collector. From cluster version 14, a range claims them.
+    case branch(OutsideID, committed: UInt64, version: ClusterVersion)
 
     /// The last amendment. Nil if `beginLineage` does the same: it assumes a claim in exactly the stores that have live copies.
     package static func forking(_ state: OutsideState?, to lineage: OutsideID, claimed: Set<String>) -> StateAmendment? {
@@ -107,11 +107,12 @@ extension MetadataStateMachine {
                 let operation = MetadataOperation(opID: 0, timestamp: 0, change: request.change)
                 _ = try changeAccess(request, ChangeContext(operation, index, 0), &writer, &effects)
             case .fork(let lineage, let claimed): outside?.lineages.fork(to: lineage, at: index, stores: Array(claimed))
-            case .branch(let lineage, let committed):
+            case .branch(let lineage, let committed, let version):
                 guard let state = outside else { break }
                 // A horizon is committed too, and a claim below it would be refused.
                 let shared = state.stores.reduce(committed) { max($0, state.lineages[store: $1.name].horizon) }
-                outside?.lineages.fork(to: lineage, at: shared, stores: state.stores.map(\.name))
+                let tail = version >= .epochs ? min(shared, index)...index : nil
+                outside?.lineages.fork(to: lineage, at: shared, stores: state.stores.map(\.name), tail: tail)
             case .finishPartTasks:
                 try startMeter(in: nil, &writer)
                 _ = try tidyParts(.run(tasks), amendmentContext, &writer, &effects)

@@ -10,16 +10,18 @@ extension MetadataStateMachine {
     ///
     /// - Parameters:
     ///   - milliseconds: the time, UTC.
+    ///   - committed: an index that the old cluster is known to have committed.
     ///   - lacking: the bodies of which this node has no file. They count as lost until a member brings them.
     ///   - first: the index and the revision that follow from the epoch. Nil below `ClusterVersion.epochs`.
     /// - Precondition: no batch is in progress.
     package mutating func promote(
-        as lineage: OutsideID, at milliseconds: UInt64, lacking: [BodyID], first: (index: UInt64, revision: UInt64)? = nil,
-        in transaction: some KeyValueTransaction
+        as lineage: OutsideID, at milliseconds: UInt64, committed: UInt64, lacking: [BodyID],
+        first: (index: UInt64, revision: UInt64)? = nil, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         let (forkIndex, stores) = (appliedIndex, outside?.stores.map(\.name) ?? [])
+        let tail = first == nil ? nil : min(committed, forkIndex)...forkIndex
         if first != nil { outside?.lineages.claimForOwner(stores: stores) }
-        outside?.lineages.leave(for: lineage, at: forkIndex, stores: stores)
+        outside?.lineages.leave(for: lineage, at: forkIndex, stores: stores, tail: tail)
 
         var writer = DigestingTransaction(transaction, digest: digest)
         do throws(ApplyStop) {

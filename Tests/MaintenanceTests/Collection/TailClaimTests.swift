@@ -1,0 +1,109 @@
+import Maintenance
+import MetadataState
+import Testing
+
+@Suite("A promoted state whose last entries the old cluster never committed")
+struct TailClaimTests {
+    @Test("Its backup keeps the copies when the promoted cluster is gone")
+    func backup() throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        try #require(try new.backup("backup-1") != nil)
+        try old.drop(new.claimName)
+        #expect(try old.collect().problem == nil)
+        #expect(old.segmentCounts(copy) == [2])
+        try old.drop("backup-1")
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [0])
+    }
+
+    @Test("A cluster that is restored from it keeps them, and so does the next", arguments: [1, 2])
+    func restore(count: Int) throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        var last = new
+        for _ in 0..<count {
+            let next = try #require(try last.restored())
+            try old.drop(last.claimName)
+            last = next
+            try old.collect()
+        }
+        #expect(old.segmentCounts(copy) == [2])
+    }
+
+    @Test(
+        "Once the horizon is within the tail, a backup goes on, and a restore relies on the store while that backup's claim stands"
+    )
+    func late() throws {
+        let (old, new, _) = try CollectingCluster.diverged()
+        try old.drop(new.claimName)
+        try old.collect()
+        let file = try #require(try new.backup("backup-1"))
+        let listed = try old.run(LineageSurvey.all).flatMap(\.claims).filter { $0.name == "backup-1" }
+        #expect(listed.count == 3 && listed.withoutLateRanges.map(\.isAccepted) == [true, true])
+        try old.drop(try #require(try file.restored()).claimName, "backup-1")
+        let before = old.bucket.keys
+        #expect(try file.restored() == nil)
+        #expect(old.bucket.keys == before)
+    }
+
+    @Test("A cluster that leaves a lineage with two histories claims the tail at once")
+    func fork() throws {
+        let (old, new, copy) = try CollectingCluster.diverged()
+        try new.run(
+            LineageFork(from: new.state.lineage, at: new.index, to: .unused()).prepare(new.state.lineages[store: "far"]))
+        try old.drop(new.claimName)
+        try old.collect()
+        #expect(old.segmentCounts(copy) == [2])
+    }
+
+    @Test("Its claims do not look like a clone's to an old cluster whose log is shorter")
+    func shorterLog() throws {
+        let old = CollectingCluster()
+        try old.collect()
+        _ = old.put()
+        let new = old.clone()
+        new.index += 100
+        new.state.lineages.leave(for: .unused(), at: new.index, stores: ["far"], tail: old.index...new.index)
+        #expect(try new.collect().problem == nil)
+        #expect(try new.backup("backup-1")?.restored() != nil)
+        try new.run(
+            LineageFork(from: new.state.lineage, at: new.index, to: .unused()).prepare(new.state.lineages[store: "far"]))
+        #expect(try old.collect().problem == nil)
+    }
+
+    @Test("The tail is stored, and costs a state without one nothing")
+    func format() throws {
+        let id = OutsideID(high: 1, low: 2)
+        let plain = OtherLineage(id, forkIndex: 9).encode()
+        #expect(OtherLineage(id, forkIndex: 9, tail: 9...9).encode() == plain)
+        var expected = plain + [7, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0]
+        expected[25] |= 0x80
+        #expect(OtherLineage(id, forkIndex: 9, tail: 7...9).encode() == expected)
+        let decoded = try OtherLineage.decode(expected.span.bytes)
+        #expect(decoded.tail == 7...9 && decoded.phase == .inherited)
+        expected[plain.count] = 10
+        #expect(throws: RecordDamage.self) { try OtherLineage.decode(expected.span.bytes) }
+    }
+}
+
+extension CollectingCluster {
+    /// The cluster that a member founds, after it has taken its claim.
+    func founding(at fork: UInt64, committed: UInt64) throws -> CollectingCluster {
+        let (new, lineage) = (clone(), OutsideID.unused())
+        let taking = ClaimTaking(promotingTo: lineage, of: state.lineages, at: fork, committed: committed)
+        try #require(try run(taking.steps(in: "far")))
+        new.index = fork
+        new.state.lineages.leave(for: lineage, at: fork, stores: ["far"], tail: committed...fork)
+        return new
+    }
+
+    /// The old cluster releases the copy at an index where the new one has another entry.
+    static func diverged() throws -> (old: CollectingCluster, new: CollectingCluster, copy: OutsideCopy) {
+        let old = CollectingCluster()
+        try old.collect()
+        let copy = old.put()
+        let new = try old.founding(at: old.index + 10, committed: old.index)
+        old.release(copy)
+        old.index += 20
+        return (old, new, copy)
+    }
+}
