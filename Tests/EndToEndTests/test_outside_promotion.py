@@ -85,6 +85,9 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
     cluster.wait_until_ready(nodes=[node.start() for node in old])
     assert request(old[0], "DELETE", "/far/shared").status == 204
     released = old[0].status()["applied_index"]
+    # A claim on the tail's end alone would lose the body in a longer log, and stop the collector in a shorter one.
+    for number in range(0 if stays_shorter else 300):
+        assert request(old[0], "PUT", f"/far/filler-{number}").status == 200
     for node in old:
         node.stop()
 
@@ -104,12 +107,9 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
 
     cluster.wait_until_ready(nodes=[node.start() for node in old])
     eventually(lambda: rustfs_admin("metadata", "remove-node", "--id", str(new.number), "--yes", node=old[0]))
-    # A claim on the tail's end alone would lose the body in a longer log, and stop the collector in a shorter one.
-    for number in range(0 if stays_shorter else 300):
-        assert request(old[0], "PUT", f"/far/filler-{number}").status == 200
     later = write(old[0], outside, "later")
     assert request(old[0], "DELETE", "/far/later").status == 204
-    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: stores(old[0]))
+    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: [stores(node)["stores"] for node in old])
     assert set(shared) <= set(outside.segments())
 
 
