@@ -55,6 +55,14 @@ struct TailClaimTests {
         #expect(old.segmentCounts(copy) == [2])
     }
 
+    @Test("Its range vouches for its backups in an ancestor that another cluster has begun to adopt")
+    func adopted() throws {
+        let (old, new, _) = try CollectingCluster.diverged()
+        old.bucket.keys.insert("\(old.state.lineage)/horizon/ended-\(OutsideID.unused())")
+        #expect(try new.backup("backup-1") != nil)
+        #expect(old.bucket.keys.count { $0.hasSuffix("backup-1.asked") } == 2)
+    }
+
     @Test("Its claims do not look like a clone's to an old cluster whose log is shorter")
     func shorterLog() throws {
         let old = CollectingCluster()

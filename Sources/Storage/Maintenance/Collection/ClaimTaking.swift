@@ -120,7 +120,9 @@ extension OutsideClaim {
             let accepted: OutsideSteps<Bool> = .put(acceptedKey) { .done(true) }
             if isObeyed && survey.horizon <= firstIndex { return accepted }
             let vouchers = survey.claims.filter {
-                $0.firstIndex <= firstIndex && $0.isAccepted && (isObeyed || heirs.contains($0.holder)) && !dropped.contains($0)
+                // A range has no holder, but a cluster's claim is named after it.
+                let isHeir = heirs.contains(Self.cluster(named: $0.name) ?? $0.holder)
+                return $0.firstIndex <= firstIndex && $0.isAccepted && (isObeyed || isHeir) && !dropped.contains($0)
             }.compactMap { claim in claim.narrowed(to: index).map { (claim: claim, key: $0.voucherKey) } }
             // A voucher must be seen after it was registered.
             let known = Set(survey.voucherKeys + registered)
