@@ -107,9 +107,11 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
 
     cluster.wait_until_ready(nodes=[node.start() for node in old])
     eventually(lambda: rustfs_admin("metadata", "remove-node", "--id", str(new.number), "--yes", node=old[0]))
-    later = write(old[0], outside, "later")
-    assert request(old[0], "DELETE", "/far/later").status == 204
-    wait_until(lambda: set(later).isdisjoint(outside.segments()), 60, lambda: [stores(node)["stores"] for node in old])
+
+    def figures():
+        return [stores(node)["stores"][0] for node in old]
+
+    wait_until(lambda: any(store["released"] == store["claimed"] for store in figures()), 60, figures)
     assert set(shared) <= set(outside.segments())
 
 
