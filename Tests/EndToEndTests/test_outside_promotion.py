@@ -94,7 +94,7 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
     with outside.proxy.fault("denied", "PUT", part="superseded/"):
         promote_when_possible(new.start(), str(new.number))
         name = "cluster-" + stores(new)["lineage"]
-        claim = [key for key in outside.keys(name) if f"/{name[8:]}/" not in key]
+        claim = [key for key in outside.keys(name) if f"{name[8:]}/claims/" not in key]
         assert int(claim[-1].rpartition("/")[2][:16], 16) >= released
         if keeper == "backup":
             backups.create(new, tmp_path / "file.snap", with_data=False)
