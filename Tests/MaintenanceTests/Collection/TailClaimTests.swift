@@ -9,7 +9,8 @@ struct TailClaimTests {
         let (old, new, copy) = try CollectingCluster.diverged()
         try #require(try new.backup("backup-1") != nil)
         try old.drop(new.claimName)
-        #expect(try old.collect().problem == nil)
+        let report = try old.collect()
+        #expect(report.problem == nil && report.waiting?.contains("abandoned") != true)
         #expect(old.segmentCounts(copy) == [2])
         try old.drop("backup-1")
         try old.collect()
@@ -63,14 +64,18 @@ struct TailClaimTests {
         #expect(old.bucket.keys.count { $0.hasSuffix("backup-1.asked") } == 2)
     }
 
-    @Test("Its claims do not look like a clone's to an old cluster whose log is shorter")
-    func shorterLog() throws {
+    @Test("Its claims do not look like a clone's to an old cluster whose log is shorter", arguments: [false, true])
+    func shorterLog(isLate: Bool) throws {
         let old = CollectingCluster()
         try old.collect()
-        _ = old.put()
+        let copy = old.put()
         let new = old.clone()
         new.index += 100
         new.state.lineages.leave(for: .unused(), at: new.index, stores: ["far"], tail: old.index...new.index)
+        if isLate {
+            old.release(copy)
+            try old.collect()
+        }
         #expect(try new.collect().problem == nil)
         #expect(try new.backup("backup-1")?.restored() != nil)
         try new.run(

@@ -119,8 +119,12 @@ package struct CollectionRound: Sendable {
 
     func reasonToStop(_ survey: LineageSurvey, _ record: CollectionRecord, applied: UInt64, births: [UInt64] = []) -> String? {
         if let adopter = survey.adopters.first { return "the cluster of lineage \(adopter) has adopted this cluster's lineage" }
-        let isAccountedFor =
-            survey.rounds.allSatisfy(record.accounts) && survey.claims.allSatisfy { $0.committedIndex <= applied }
+        // A late range comes with a claim on its end, which our log need not have reached.
+        let ranges = survey.claims.filter { $0.isRange && $0.committedIndex <= applied }
+        let beyond = survey.claims.filter { claim in
+            claim.committedIndex > applied && !ranges.contains { $0.name == claim.name && $0.includes(claim) }
+        }
+        let isAccountedFor = survey.rounds.allSatisfy(record.accounts) && beyond.isEmpty
         if isAccountedFor, births.allSatisfy({ $0 <= applied }), !survey.hasConflict { return nil }
         return "this cluster's data directories have been cloned or rolled back"
     }
@@ -211,12 +215,12 @@ package struct CollectionRound: Sendable {
             let page = try state.releasedCopies(in: store, after: last, countMax: StoreSteps.pageCount)
                 .filter { $0.release <= progress.horizon }
             var (next, due) = (progress, [CopyRecord]())
-            let ranges = progress.claims.filter(\.isRange)
+            let ranges = progress.claims.filter { $0.isRange && $0.isForAbandoned }
             for record in page {
                 if isHeld(record, progress) {
                     next.report.heldCount += 1
                     next.report.heldBytes &+= record.length
-                    // Nobody asked for a claim on a range, so the operator may not know of it.
+                    // Nobody asked for such a claim, so the operator may not know of it.
                     if next.report.waiting == nil, let claim = ranges.first(where: { $0.holds(record) }) {
                         next.report.waiting =
                             "the claim \(claim.name) holds copies for a removed member or an abandoned cluster (docs/operations/lost-bodies.md)"

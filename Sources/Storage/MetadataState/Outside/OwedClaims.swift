@@ -12,12 +12,13 @@ extension OutsideClaim {
     /// Of the earliest state that is claimed. A range has no single holder, so it uses that field.
     package var firstIndex: UInt64 { holder.high == 0 && Self.cluster(named: name) != holder ? holder.low : index }
 
+    package var isForAbandoned: Bool { name.starts(with: Self.abandonedPrefix) }
     package var isRange: Bool { firstIndex < index }
 
     package func includes(_ other: OutsideClaim) -> Bool { firstIndex <= other.firstIndex && other.index <= index }
 
     /// The owner's log must have got this far. A promoted cluster's range may end in entries that were never committed.
-    package var committedIndex: UInt64 { name.starts(with: Self.abandonedPrefix) ? index : firstIndex }
+    package var committedIndex: UInt64 { isForAbandoned ? index : firstIndex }
 
     /// The same claim, extended to the earlier states from that one on.
     package func reachingBack(to first: UInt64) -> OutsideClaim {
