@@ -273,7 +273,7 @@ def test_late_segments_and_the_remains_of_a_check_do_not_stay(start, outside):
     assert rustfs_admin("store", "sweep", "far", node=node).code == 64
     assert late in outside.segments()
     assert rustfs_admin("store", "sweep", "far", "--yes", node=node).code == 0
-    assert list(outside.segments()) == kept
+    assert outside.readable("/bodies/") == kept
 
 
 def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
