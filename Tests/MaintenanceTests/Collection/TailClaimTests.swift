@@ -30,9 +30,7 @@ struct TailClaimTests {
         #expect(old.segmentCounts(copy) == [2])
     }
 
-    @Test(
-        "Once the horizon is within the tail, a backup goes on, and a restore relies on the store while that backup's claim stands"
-    )
+    @Test("Once the horizon is within the tail, a backup goes on, but a restore does not rely on the store")
     func late() throws {
         let (old, new, _) = try CollectingCluster.diverged()
         try old.drop(new.claimName)
@@ -40,10 +38,55 @@ struct TailClaimTests {
         let file = try #require(try new.backup("backup-1"))
         let listed = try old.run(LineageSurvey.all).flatMap(\.claims).filter { $0.name == "backup-1" }
         #expect(listed.count == 3 && listed.withoutLateRanges.map(\.isAccepted) == [true, true])
-        try old.drop(try #require(try file.restored()).claimName, "backup-1")
         let before = old.bucket.keys
         #expect(try file.restored() == nil)
         #expect(old.bucket.keys == before)
+    }
+
+    @Test("A restore that races with a round is refused or obeyed, also right after a backup")
+    func race() throws {
+        var outcomes: Set<Bool> = []
+        for count in 0... {
+            let (old, new, copy) = try CollectingCluster.diverged()
+            try old.drop(new.claimName)
+            var round = old.round()
+            if try old.advance(&round, by: count) != nil { break }
+            let isAccepted = try #require(try new.backup("backup-1")).restored() != nil
+            _ = try old.run(round)
+            #expect(!isAccepted || old.segmentCounts(copy) == [2], "after \(count) steps")
+            outcomes.insert(isAccepted)
+        }
+        #expect(outcomes.count == 2)
+    }
+
+    @Test("A range is obeyed although each listing misses it, because a shorter one takes its place")
+    func chain() throws {
+        let old = CollectingCluster()
+        try old.collect()
+        let copy = old.put()
+        let start = old.clone()
+        func backUp(_ number: UInt64) throws {
+            let (new, fork) = (start.clone(), start.index + 100 - number)
+            new.index = fork
+            new.state.lineages.leave(for: .unused(), at: fork, stores: ["far"], tail: start.index...fork)
+            try #require(try new.backup("b\(number)") != nil)
+        }
+        try backUp(0)
+        old.release(copy)
+        try old.collect()
+        let prefix = "\(old.state.lineage)/"
+        var (round, count) = (old.round(), UInt64(0))
+        while try old.advance(&round, by: 1) == nil {
+            while count < 7, case .list(prefix, let after?, let next) = round {
+                let before = old.bucket.keys.filter { $0.hasPrefix(prefix) && $0 > after }
+                try backUp(count + 1)
+                try old.drop("b\(count)")
+                count += 1
+                round = next(before.intersection(old.bucket.keys).sorted(), true)
+            }
+        }
+        #expect(count == 7)
+        #expect(old.segmentCounts(copy) == [2])
     }
 
     @Test("A cluster that leaves a lineage with two histories claims the tail at once")
@@ -77,7 +120,8 @@ struct TailClaimTests {
             try old.collect()
         }
         #expect(try new.collect().problem == nil)
-        #expect(try new.backup("backup-1")?.restored() != nil)
+        let file = try #require(try new.backup("backup-1"))
+        #expect((try file.restored() == nil) == isLate)
         try new.run(
             LineageFork(from: new.state.lineage, at: new.index, to: .unused()).prepare(new.state.lineages[store: "far"]))
         #expect(try old.collect().problem == nil)

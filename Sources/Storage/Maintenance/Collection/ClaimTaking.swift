@@ -55,21 +55,13 @@ package struct ClaimTaking: Sendable {
         }
     }
 
-    /// A late range holds what is left, and often nothing is gone, so the claim on the fork index decides then.
+    /// A late range holds what is left, and often nothing is gone, so the claim on the fork index decides then. A round may
+    /// still be deleting in that range, so a restore has to copy the bodies instead.
     private func take(_ claim: OutsideClaim, tail: OutsideClaim?, history: [OutsideID]) -> OutsideSteps<Bool> {
         guard let tail else { return claim.take(history: history) }
+        let isRestore = successor != nil && committed == nil
         return tail.take(history: history).then { isInTime in
-            if isInTime { return .done(true) }
-            let isRestore = successor != nil && committed == nil
-            return claim.take(history: history).then { $0 && isRestore ? isHeldByAnother(tail) : .done($0) }
-        }
-    }
-
-    /// If it is not, a round may be deleting there right now, and a restore has to copy the bodies.
-    private func isHeldByAnother(_ tail: OutsideClaim) -> OutsideSteps<Bool> {
-        LineageSurvey.of(tail.lineage).then { survey in
-            let others = survey.claims.filter { $0.name != name && $0.includes(tail) }
-            return StoreSteps.existing(among: others.map(\.askedKey)).then { .done(!$0.isEmpty) }
+            isInTime || isRestore ? .done(isInTime) : claim.take(history: history)
         }
     }
 

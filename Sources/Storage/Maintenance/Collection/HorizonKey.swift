@@ -28,6 +28,16 @@ extension HorizonKey {
         self.init(round: fields[0], index: fields[1], token: fields[2], milliseconds: fields[3])
         guard self.key(in: lineage) == key else { return nil }
     }
+
+    /// An upper bound. A claim on one index vouches only on that index, but ranges vouch for each other across indexes.
+    static func longestVoucherChain(among keys: Set<String>, in lineage: OutsideID) -> Int {
+        let (prefix, zero) = (voucherPrefix(of: lineage), UInt64(0).hexadecimal)
+        let stems = keys.filter { $0.hasPrefix(prefix) }.map { $0.dropFirst(prefix.count) }
+        // The index comes first, and then the holder, whose upper half is zero in a range.
+        let singles = stems.filter { !$0.dropFirst(zero.count).hasPrefix("-" + zero) }
+        let mostOnOneIndex = Dictionary(grouping: singles) { $0.prefix(zero.count) }.values.map(\.count).max() ?? 0
+        return mostOnOneIndex + stems.count - singles.count
+    }
 }
 
 extension OutsideClaim {

@@ -43,7 +43,7 @@ package struct LineageSurvey: Sendable {
     /// These claims and all that were taken since, for deciding what to delete.
     ///
     /// A listing is not atomic, and can miss both a new claim and the one that vouched for it and was then dropped. Each voucher
-    /// can spoil only one listing, and so can a wrong answer, so this takes two more than any index has vouchers.
+    /// can spoil only one listing, and so can a wrong answer, so this takes two more than the longest chain of vouchers.
     /// - Parameter known: includes the key that announces the deletion.
     func claimsBeforeDeleting(containing known: [String], found: Set<String> = [], listingCount: Int = 1)
         -> OutsideSteps<[OutsideClaim]>
@@ -52,8 +52,7 @@ package struct LineageSurvey: Sendable {
         return Self.list(lineage, containing: known).then { keys in
             StoreSteps.keys(under: prefix).then { vouchers in
                 let all = found.union(keys).union(vouchers).subtracting([HorizonKey.sentinel(in: lineage)])
-                let byIndex = Dictionary(grouping: all.filter { $0.hasPrefix(prefix) }) { $0.prefix(prefix.count + 16) }
-                let voucherCount = byIndex.values.map(\.count).max() ?? 0
+                let voucherCount = HorizonKey.longestVoucherChain(among: all, in: lineage)
                 guard listingCount >= voucherCount + 2 else {
                     return claimsBeforeDeleting(containing: known, found: all, listingCount: listingCount + 1)
                 }
