@@ -71,19 +71,26 @@ def leave_uncommitted_entries(leader):
     leader.kill()
 
 
-@pytest.mark.long
-@pytest.mark.parametrize(("keeper", "stays_shorter"), [("renewal", False), ("backup", False), ("backup", True)])
-def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail(own_cluster, outside, tmp_path, keeper, stays_shorter):
+def diverge(own_cluster, outside):
+    """The old nodes delete "shared" at an index where the new one has another entry. Only the old ones are running."""
     extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 10}\n"
     cluster = own_cluster(3, extra=extra, storage={"cache_bytes": 0}, raft={"election_timeout_ms": 3000}).start()
     new = cluster.wait_for_leader()
     old = [node for node in cluster.nodes if node is not new]
     assert request(new, "PUT", "/far").status == 200
     place(new, "far", "far")
+    write(new, outside, "kept")
     shared = write(new, outside, "shared")
     leave_uncommitted_entries(new)
     cluster.wait_until_ready(nodes=[node.start() for node in old])
     assert request(old[0], "DELETE", "/far/shared").status == 204
+    return cluster, old, new, shared
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("keeper", "stays_shorter"), [("renewal", False), ("backup", False), ("backup", True)])
+def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail(own_cluster, outside, tmp_path, keeper, stays_shorter):
+    cluster, old, new, shared = diverge(own_cluster, outside)
     released = old[0].status()["applied_index"]
     # A claim on the tail's end alone would lose the body in a longer log, and stop the collector in a shorter one.
     for number in range(0 if stays_shorter else 300):
@@ -113,6 +120,34 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
 
     wait_until(lambda: any(store["released"] == store["claimed"] for store in figures()), 60, figures)
     assert set(shared) <= set(outside.segments())
+
+
+@pytest.mark.long
+def test_a_restore_copies_the_bodies_once_the_old_cluster_has_deleted_within_the_tail(own_cluster, outside, tmp_path):
+    cluster, old, new, shared = diverge(own_cluster, outside)
+    for node in old:
+        node.stop()
+    with outside.proxy.fault("denied", "PUT", part="superseded/"):
+        promote_when_possible(new.start(), str(new.number))
+        lineage = stores(new)["lineage"]
+        new.stop()
+    for key in outside.keys(f"cluster-{lineage}"):
+        outside.delete(key)
+    cluster.wait_until_ready(nodes=[node.start() for node in old])
+    eventually(lambda: rustfs_admin("metadata", "remove-node", "--id", str(new.number), "--yes", node=old[0]))
+    wait_until(lambda: set(shared).isdisjoint(outside.segments()), 60, lambda: stores(old[0]))
+    for node in old:
+        node.stop()
+
+    cluster.wait_until_ready(nodes=[new.start()])
+    content, inherited, path = request(new, "GET", "/far/kept").body, outside.copies(), tmp_path / "file.snap"
+    assert request(new, "DELETE", "/far/shared").status == 204
+    backups.create(new, path)
+    succeeds(rustfs_admin("metadata", "snapshot", "restore", "--path", str(path), "--yes", node=new))
+    assert len(outside.copies() - inherited) == 1
+    answer = request(new, "GET", "/far/kept")
+    assert answer.status == 200 and answer.body == content
+    backups.create(new, tmp_path / "next.snap")
 
 
 @pytest.mark.long
