@@ -122,19 +122,48 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
     assert set(shared) <= set(outside.segments())
 
 
-@pytest.mark.long
-def test_a_restore_copies_the_bodies_once_the_old_cluster_has_deleted_within_the_tail(own_cluster, outside, tmp_path):
-    cluster, old, new, shared = diverge(own_cluster, outside)
+def promote_and_lose_the_claim(old, new, outside):
+    """Returns the new lineage and the content of "shared". Only the old nodes are running then, and they are free to delete."""
     for node in old:
         node.stop()
     with outside.proxy.fault("denied", "PUT", part="superseded/"):
         promote_when_possible(new.start(), str(new.number))
-        lineage = stores(new)["lineage"]
+        lineage, content = stores(new)["lineage"], request(new, "GET", "/far/shared").body
         new.stop()
     for key in outside.keys(f"cluster-{lineage}"):
         outside.delete(key)
-    cluster.wait_until_ready(nodes=[node.start() for node in old])
+    new.cluster.wait_until_ready(nodes=[node.start() for node in old])
     eventually(lambda: rustfs_admin("metadata", "remove-node", "--id", str(new.number), "--yes", node=old[0]))
+    return lineage, content
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("adopts", [False, True])
+def test_a_restore_saves_a_body_that_the_old_cluster_is_deleting_within_the_tail(own_cluster, outside, tmp_path, adopts):
+    cluster, old, new, shared = diverge(own_cluster, outside)
+    with outside.proxy.fault("slow", "POST", content=shared[0].encode()) as deletion:
+        lineage, content = promote_and_lose_the_claim(old, new, outside)
+        deletion.wait()
+        for node in old:
+            node.kill()
+        cluster.wait_until_ready(nodes=[new.start()])
+        if adopts:
+            outside.put(f"{lineage}/horizon/conflict", b"")
+            wait_for_problem(new, "cloned")
+            succeeds(rustfs_admin("store", "adopt", lineage, "--yes", node=new))
+        path = tmp_path / "file.snap"
+        backups.create(new, path)
+        succeeds(rustfs_admin("metadata", "snapshot", "restore", "--path", str(path), "--yes", node=new))
+
+    wait_until(lambda: set(shared).isdisjoint(outside.segments()), 60, "the deletion arrives")
+    answer = request(new, "GET", "/far/shared")
+    assert answer.status == 200 and answer.body == content
+
+
+@pytest.mark.long
+def test_a_restore_copies_the_bodies_once_the_old_cluster_has_deleted_within_the_tail(own_cluster, outside, tmp_path):
+    cluster, old, new, shared = diverge(own_cluster, outside)
+    promote_and_lose_the_claim(old, new, outside)
     wait_until(lambda: set(shared).isdisjoint(outside.segments()), 60, lambda: stores(old[0]))
     for node in old:
         node.stop()

@@ -99,6 +99,23 @@ struct TailClaimTests {
         #expect(old.segmentCounts(copy) == [2])
     }
 
+    @Test("Leaving such a lineage does not make a late claim on an ancestor count", arguments: [false, true])
+    func lateFork(isPastTail: Bool) throws {
+        let (old, new, _) = try CollectingCluster.diverged()
+        try old.drop(new.claimName)
+        if isPastTail { old.release(old.put()) }
+        try old.collect()
+        let next = OutsideID.unused()
+        try new.run(LineageFork(from: new.state.lineage, at: new.index, to: next).prepare(new.state.lineages[store: "far"]))
+        let listed = try old.run(LineageSurvey.all).flatMap(\.claims)
+        let claims = listed.filter { $0.name == "cluster-\(next)" && $0.lineage == old.state.lineage }
+        #expect(claims.count == 2 && claims.filter(\.isAccepted).map(\.isRange) == (isPastTail ? [] : [false]))
+        new.state.lineages.leave(for: next, at: new.index, stores: ["far"])
+        let file = try new.backup("backup-1")
+        #expect((file == nil) == isPastTail)
+        #expect(try file?.restored() == nil)
+    }
+
     @Test("Its range vouches for its backups in an ancestor that another cluster has begun to adopt")
     func adopted() throws {
         let (old, new, _) = try CollectingCluster.diverged()

@@ -65,14 +65,21 @@ package struct LineageFork: Sendable {
 
     package var isNeeded: OutsideSteps<Bool> { LineageSurvey.of(own).then { .done($0.hasConflict) } }
 
-    /// For every store, before `change`. The claims are accepted unchecked, since the operator has chosen to go on with this state.
-    /// Their index does not matter: no round runs in a lineage with a conflict, and any claim stops an adopter.
+    /// For every store, before `change`. The claim on the lineage that we leave is accepted unchecked, since the operator has
+    /// chosen to go on with this state, and no round begins in a lineage with a conflict. An ancestor's owner may still be
+    /// deleting, so the claims there are checked. A late one stays unaccepted, as it does after a renewal.
     package func prepare(_ record: CollectionRecord) -> OutsideSteps<Void> {
         let name = OutsideClaim.name(ofCluster: next)
-        let ancestors = record.others.filter(\.isAncestor) + [OtherLineage(own, forkIndex: index)]
-        let claims = ancestors.map { $0.tailClaim(named: name) ?? $0.claim(named: name, holder: next) }
-        let keys = [HorizonKey.conflict(in: own)] + claims.flatMap(\.keys)
-        return .each(keys[...], from: ()) { _, key in StoreSteps.put(key) }
+        let keys = [HorizonKey.conflict(in: own)] + OutsideClaim(name: name, lineage: own, index: index, holder: next).keys
+        let ancestors = record.others.filter(\.isAncestor)
+        let history = ancestors.map(\.id) + [own, next]
+        let leaving = OutsideSteps<Void>.each(keys[...], from: ()) { _, key in StoreSteps.put(key) }
+        let taking = OutsideSteps<Void>.each(ancestors[...], from: ()) { _, ancestor in
+            let claim = ancestor.claim(named: name, holder: next)
+            let tail = ancestor.tailClaim(named: name)?.take(history: history) ?? .done(false)
+            return tail.then { $0 ? .done(()) : claim.take(history: history).then { _ in .done(()) } }
+        }
+        return leaving.then { _ in taking }
     }
 
     /// - Parameter store: any of the state's.
