@@ -109,7 +109,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         case .busy(let path): return "a snapshot is being written to \(path). Wait for it to finish: only one runs at a time."
         case .body(let body, let error):
             return
-                "the body \(body.id), which the metadata refers to, cannot be read (\(error)). If a node that is down has it, start that node and try again. If it is permanently lost, `snapshot create --with-data --skip-lost` saves everything else and lists the objects that it leaves out."
+                "the body \(body.id), which the metadata refers to, cannot be read (\(error)). If a node that is down has it, start that node and try again. If it is permanently lost, add `--skip-lost` to `snapshot create`, which then saves everything else and lists the objects that it leaves out."
         case .state(let failure):
             return
                 "the state is damaged or cannot be read: \(failure). In a cluster, use another node. See docs/operations/damaged-store.md."
