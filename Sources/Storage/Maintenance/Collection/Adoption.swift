@@ -66,8 +66,8 @@ package struct LineageFork: Sendable {
     package var isNeeded: OutsideSteps<Bool> { LineageSurvey.of(own).then { .done($0.hasConflict) } }
 
     /// For every store, before `change`. The claim on the lineage that we leave is accepted unchecked, since the operator has
-    /// chosen to go on with this state, and no round begins in a lineage with a conflict. An ancestor's owner may still be
-    /// deleting, so the claims there are checked. A late one stays unaccepted, as it does after a renewal.
+    /// chosen to go on with this state. It stops later rounds, but not one that is already deleting. The conflict says nothing
+    /// about the ancestors, so the claims there are checked. A late one stays unaccepted, as it does after a renewal.
     package func prepare(_ record: CollectionRecord) -> OutsideSteps<Void> {
         let name = OutsideClaim.name(ofCluster: next)
         let keys = [HorizonKey.conflict(in: own)] + OutsideClaim(name: name, lineage: own, index: index, holder: next).keys
