@@ -137,11 +137,13 @@ struct EngineTests {
             let position = try #require(ChangePosition(kept))
             var changes = engine.watch(after: position, buckets: ["photos"]).makeAsyncIterator()
             #expect(try await changes.next()?.key == "c")
-            async let next = engine.watch(after: try await engine.changePosition()).first { _ in true }
+            // Inside the `async let`, the position could be read after the deletion.
+            let end = try await engine.changePosition()
+            async let next = engine.watch(after: end).first { _ in true }
             try await engine.deleteObject("a", in: "photos")
             let deletion = try await changes.next()
             #expect(deletion?.kind == .objectDeleted && deletion?.key == "a")
-            _ = try await next
+            #expect(try await next == deletion)
         }
     }
 
