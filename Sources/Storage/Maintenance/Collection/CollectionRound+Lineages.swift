@@ -92,10 +92,8 @@ extension CollectionRound {
                     if !onlyCounts { unknown.append(key) }
                     if segment == 0 { total.count += 1 } else { total.bytes += OutsideSegments.contentByteCount }
                 }
-                let check: OutsideSteps<Void> =
-                    other == lineage && !unknown.isEmpty ? requireOneHistory(beforeDeleting: unknown) : .done(())
-                let deleted: OutsideSteps<Void> = check.then { [unknown] _ in StoreSteps.delete(unknown) }
-                return deleted.then { [total] _ in
+                let check = other == lineage ? requireOneHistory(beforeDeleting: unknown) : requireNoRival(in: [other])
+                return StoreSteps.delete(unknown, check: check).then { [total] _ in
                     isLast ? .done(total) : sweep(other, after: keys.last, count: total, onlyCounts: onlyCounts)
                 }
             }

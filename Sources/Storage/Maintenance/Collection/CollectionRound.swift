@@ -140,6 +140,16 @@ package struct CollectionRound: Sendable {
         }
     }
 
+    /// A round can take hours, during which a clone may start, or the owner of an adopted lineage may return. Each puts a key in
+    /// its first round. Our next round reports which one it was.
+    func requireNoRival(in owned: Set<OutsideID>) -> OutsideSteps<Void> {
+        let owners = owned.subtracting([lineage]).map { OutsideClaim(ownerOf: $0).askedKey }
+        return StoreSteps.existing(among: [HorizonKey.conflict(in: lineage)] + owners.sorted()).then { found in
+            guard let key = found.first else { return .done(()) }
+            return .refused(EngineError(.preconditionFailed, "deleting has stopped because another cluster has put \(key)"))
+        }
+    }
+
     // MARK: The horizon
 
     private func chooseHorizon(from start: UInt64, after last: CopyRecord?) -> OutsideSteps<(index: UInt64, isLagging: Bool)> {
@@ -242,7 +252,7 @@ package struct CollectionRound: Sendable {
         let keys = OutsideSteps<[String]>.each(owned.filter { !$0.isWhole }[...], from: known) { keys, record in
             StoreSteps.keys(twiceUnder: record.copy.keyPrefix).then { .done(keys + $0) }
         }
-        return keys.then { StoreSteps.tryToDelete($0) }.then { left in
+        return keys.then { StoreSteps.tryToDelete($0, check: requireNoRival(in: progress.owned)) }.then { left in
             let remaining = Set(left.compactMap { OutsideCopy.parse($0, store: store)?.copy })
             let gone = records.map(\.copy).filter { !remaining.contains($0) }
             var next = progress

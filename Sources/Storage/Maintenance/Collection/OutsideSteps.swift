@@ -86,17 +86,18 @@ enum StoreSteps {
         .each(keys[...], from: []) { found, key in exists(key).then { .done($0 ? found + [key] : found) } }
     }
 
+    /// - Parameter check: runs before each request.
     /// - Returns: the keys that may still exist.
-    static func tryToDelete(_ keys: [String]) -> OutsideSteps<Set<String>> {
+    static func tryToDelete(_ keys: [String], check: OutsideSteps<Void>) -> OutsideSteps<Set<String>> {
         let starts = Array(stride(from: 0, to: keys.count, by: deletionCountMax))
         return .each(starts[...], from: []) { left, start in
             let batch = Array(keys[start...].prefix(deletionCountMax))
-            return .delete(batch) { gone in .done(left.union(Set(batch).subtracting(gone))) }
+            return check.then { _ in .delete(batch) { gone in .done(left.union(Set(batch).subtracting(gone))) } }
         }
     }
 
-    static func delete(_ keys: [String]) -> OutsideSteps<Void> {
-        tryToDelete(keys).then { left in
+    static func delete(_ keys: [String], check: OutsideSteps<Void> = .done(())) -> OutsideSteps<Void> {
+        tryToDelete(keys, check: check).then { left in
             guard let key = left.min() else { return .done(()) }
             return .refused(EngineError(.unavailable, "the outside store did not delete \(key)"))
         }

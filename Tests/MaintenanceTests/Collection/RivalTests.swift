@@ -1,0 +1,52 @@
+import Maintenance
+import MetadataState
+import Testing
+
+/// Another cluster appears while a round is deleting.
+struct RivalTests {
+    private let cluster = CollectingCluster()
+
+    /// Lets the round delete its first segments. Then the rival runs a round of its own, and the first one goes on.
+    private func interrupt(_ collector: CollectingCluster, by rival: CollectingCluster, among copies: [OutsideCopy]) throws {
+        let segments = copies.flatMap { [$0.key(segment: 0), $0.key(segment: 1)] }
+        var left: Int { segments.count(where: cluster.bucket.keys.contains) }
+        collector.limit = .lifted
+        var round = collector.round()
+        while left == segments.count { try #require(try collector.advance(&round, by: 1) == nil) }
+        let before = left
+        try #require(before > 0)
+        #expect(try rival.run(rival.round(after: 0)).isStopped)
+
+        let error = #expect(throws: EngineError.self) { try collector.run(round) }
+        #expect(error?.detail.contains("another cluster") == true)
+        try collector.collect()
+        #expect(left == before)
+    }
+
+    /// A page of copies with three segments takes one request, and one with five takes two.
+    @Test(arguments: [3, 5] as [UInt64]) func aCloneStopsARoundThatIsDeleting(segmentCount: UInt64) throws {
+        let copies = (0..<260).map { _ in cluster.put() }
+        for place in cluster.records.indices { cluster.records[place].length = segmentCount * OutsideSegments.contentByteCount }
+        let clone = cluster.clone()
+        copies.forEach(cluster.release)
+        try interrupt(cluster, by: clone, among: copies)
+    }
+
+    @Test(arguments: [false, true]) func aReturningOwnerStopsItsAdopter(isSweeping: Bool) throws {
+        let copies = (0..<(isSweeping ? 3 : 260)).map { _ in cluster.put() }
+        let heir = isSweeping ? CollectingCluster(cluster.bucket) : try #require(try cluster.restored())
+        try cluster.drop(cluster.claimName)
+        try heir.adopt(cluster)
+        _ = try heir.run(heir.round(after: 0))
+        copies.forEach(heir.release)
+        try interrupt(heir, by: cluster, among: copies)
+    }
+
+    @Test func aCloneOfTheAdopterStopsItsSweep() throws {
+        let copies = (0..<3).map { _ in cluster.put() }
+        let heir = CollectingCluster(cluster.bucket)
+        try heir.adopt(cluster)
+        _ = try heir.run(heir.round(after: 0))
+        try interrupt(heir, by: heir.clone(), among: copies)
+    }
+}
