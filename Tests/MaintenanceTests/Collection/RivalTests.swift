@@ -23,7 +23,7 @@ struct RivalTests {
         #expect(left == before)
     }
 
-    /// A page of copies with three segments takes one request, and one with five takes two.
+    /// A page of copies with three segments takes one batch, and one with five takes two.
     @Test(arguments: [3, 5] as [UInt64]) func aCloneStopsARoundThatIsDeleting(segmentCount: UInt64) throws {
         let copies = (0..<260).map { _ in cluster.put() }
         for place in cluster.records.indices { cluster.records[place].length = segmentCount * OutsideSegments.contentByteCount }
@@ -48,5 +48,32 @@ struct RivalTests {
         try heir.adopt(cluster)
         _ = try heir.run(heir.round(after: 0))
         try interrupt(heir, by: heir.clone(), among: copies)
+    }
+
+    @Test func aReturningOwnerStopsTheSweepOfItsAncestor() throws {
+        let copies = (0..<3).map { _ in cluster.put() }
+        let child = try #require(try cluster.restored())
+        _ = child.put()
+        let heir = CollectingCluster(cluster.bucket)
+        try cluster.drop(child.claimName)
+        try heir.adopt(cluster)
+        try heir.adopt(child)
+        _ = try heir.run(heir.round(after: 0))
+        try interrupt(heir, by: child, among: copies)
+    }
+
+    @Test func aRoundKeepsTheClaimThatItSharesWithAClone() throws {
+        let copy = cluster.put()
+        let child = try #require(try cluster.restored())
+        let clone = child.clone()
+        child.release(copy)
+        cluster.release(copy)
+        var round = child.round()
+        while !child.records.isEmpty { try #require(try child.advance(&round, by: 1) == nil) }
+        #expect(try clone.run(clone.round(after: 0)).isStopped)
+
+        #expect(throws: EngineError.self) { try child.run(round) }
+        try cluster.collect()
+        #expect(cluster.segmentCounts(copy) == [2])
     }
 }

@@ -66,7 +66,7 @@ package struct LineageFork: Sendable {
     package var isNeeded: OutsideSteps<Bool> { LineageSurvey.of(own).then { .done($0.hasConflict) } }
 
     /// For every store, before `change`. The claim on the lineage that we leave is accepted unchecked, since the operator has
-    /// chosen to go on with this state. The conflict key stops the other side before its next deletion, but says nothing
+    /// chosen to go on with this state. It does not save a batch that is already being deleted. The conflict says nothing
     /// about the ancestors, so the claims there are checked. A late one stays unaccepted, as it does after a renewal.
     package func prepare(_ record: CollectionRecord) -> OutsideSteps<Void> {
         let name = OutsideClaim.name(ofCluster: next)

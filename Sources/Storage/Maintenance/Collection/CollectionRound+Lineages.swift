@@ -43,8 +43,11 @@ extension CollectionRound {
 
     /// Sweeps the cluster's own lineage. Only an operator may ask for it, because a clone can write there unnoticed.
     package static func sweepOwn(_ lineage: OutsideID, in store: String) -> OutsideSteps<Void> {
-        CollectionRound(store: store, lineage: lineage, keepMilliseconds: 0, passed: 0, appliedByAll: 0, token: 0)
-            .sweep(lineage, after: nil, count: BodyCount()).then { _ in .done(()) }
+        let round = CollectionRound(store: store, lineage: lineage, keepMilliseconds: 0, passed: 0, appliedByAll: 0, token: 0)
+        let sweeping = round.sweep(lineage, after: nil, count: BodyCount()) {
+            StoreSteps.delete($0, check: round.requireOneHistory(beforeDeleting: $0))
+        }
+        return sweeping.then { _ in .done(()) }
     }
 
     private func requireOneHistory(beforeDeleting keys: [String]) -> OutsideSteps<Void> {
@@ -64,23 +67,26 @@ extension CollectionRound {
     func countUnrecorded(_ progress: Progress) -> OutsideSteps<BodyCount> {
         let unswept = progress.others.filter { progress.owned.contains($0.id) && $0.phase != .swept }
         return .each(unswept[...], from: BodyCount()) { count, other in
-            let counting = sweep(other.id, after: nil, count: count, onlyCounts: true)
+            let counting = sweep(other.id, after: nil, count: count) { _ in .done(()) }
             return counting.then { first in counting.then { .done(first.count > $0.count ? first : $0) } }
         }
     }
 
     /// No later round looks again, so a second pass finds what a wrong listing has hidden from the first.
-    private func sweepAdopted(_ other: OutsideID, count: UInt64) -> OutsideSteps<UInt64> {
-        sweep(other, after: nil, count: BodyCount()).then { sweep(other, after: nil, count: $0) }.then { swept in
+    private func sweepAdopted(_ other: OutsideID, count: UInt64, _ progress: Progress) -> OutsideSteps<UInt64> {
+        let pass: @Sendable (BodyCount) -> OutsideSteps<BodyCount> = { swept in
+            sweep(other, after: nil, count: swept) { StoreSteps.delete($0, check: requireNoRival(in: progress.owned)) }
+        }
+        return pass(BodyCount()).then(pass).then { swept in
             write(.swept, other).then { _ in .done(count + swept.count) }
         }
     }
 
-    /// Deletes the copies without a record. A record precedes its keys, so the read after the listing finds it.
+    /// Passes the keys without a record to `delete`. A record precedes its keys, so the read after the listing finds it.
     /// - Returns: `count` plus the copies, without the bytes of their last segments.
-    private func sweep(_ other: OutsideID, after key: String?, count: BodyCount, onlyCounts: Bool = false) -> OutsideSteps<
-        BodyCount
-    > {
+    private func sweep(
+        _ other: OutsideID, after key: String?, count: BodyCount, delete: @escaping @Sendable ([String]) -> OutsideSteps<Void>
+    ) -> OutsideSteps<BodyCount> {
         .list(prefix: OutsideCopy.prefix(of: other), after: key) { keys, isLast in
             read { (state, _) throws(MetadataReadError) in
                 var (unknown, total) = ([String](), count)
@@ -89,12 +95,11 @@ extension CollectionRound {
                     guard let (copy, segment) = OutsideCopy.parse(key, store: store),
                         try !state.copies(of: copy.body).contains(where: { $0.copy.keyPrefix == copy.keyPrefix })
                     else { continue }
-                    if !onlyCounts { unknown.append(key) }
+                    unknown.append(key)
                     if segment == 0 { total.count += 1 } else { total.bytes += OutsideSegments.contentByteCount }
                 }
-                let check = other == lineage ? requireOneHistory(beforeDeleting: unknown) : requireNoRival(in: [other])
-                return StoreSteps.delete(unknown, check: check).then { [total] _ in
-                    isLast ? .done(total) : sweep(other, after: keys.last, count: total, onlyCounts: onlyCounts)
+                return delete(unknown).then { [total] _ in
+                    isLast ? .done(total) : sweep(other, after: keys.last, count: total, delete: delete)
                 }
             }
         }
@@ -106,7 +111,7 @@ extension CollectionRound {
         if progress.others.isEmpty { return .done(progress.report) }
         let adopted = progress.others.filter { progress.owned.contains($0.id) }
         let sweeping = OutsideSteps<UInt64>.each(adopted[...], from: 0) { count, other in
-            let swept: OutsideSteps<UInt64> = other.phase == .swept ? .done(count) : sweepAdopted(other.id, count: count)
+            let swept = other.phase == .swept ? .done(count) : sweepAdopted(other.id, count: count, progress)
             return swept.then { count in leaveIfEmpty(other).then { _ in .done(count) } }
         }
         return sweeping.then { count in
@@ -149,7 +154,8 @@ extension CollectionRound {
         // The state may not know of all that its promotion has claimed.
         return LineageSurvey.of(other.id).then { survey in
             let claims = survey.claims.filter { $0.name == claim.name } + [claim, other.tailClaim(named: claim.name) ?? claim]
-            return StoreSteps.delete(Set(claims.flatMap(\.keys)).sorted())
+            // A clone relies on the same claims.
+            return StoreSteps.delete(Set(claims.flatMap(\.keys)).sorted(), check: requireNoRival(in: []))
         }.then { _ in write(.forget, other.id, index: other.adoptionIndex) }
     }
 }

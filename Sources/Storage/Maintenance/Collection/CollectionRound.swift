@@ -140,13 +140,14 @@ package struct CollectionRound: Sendable {
         }
     }
 
-    /// A round can take hours, during which a clone may start, or the owner of an adopted lineage may return. Each puts a key in
-    /// its first round. Our next round reports which one it was.
+    /// A round can take hours, during which a clone may start, or the owner of an adopted lineage may return. The clone puts the
+    /// conflict key, and the owner its claim. Our next round reports which one it was.
     func requireNoRival(in owned: Set<OutsideID>) -> OutsideSteps<Void> {
         let owners = owned.subtracting([lineage]).map { OutsideClaim(ownerOf: $0).askedKey }
         return StoreSteps.existing(among: [HorizonKey.conflict(in: lineage)] + owners.sorted()).then { found in
             guard let key = found.first else { return .done(()) }
-            return .refused(EngineError(.preconditionFailed, "deleting has stopped because another cluster has put \(key)"))
+            let problem = "deleting has stopped because the key \(key) shows that another cluster may need the bodies"
+            return .refused(EngineError(.preconditionFailed, problem))
         }
     }
 

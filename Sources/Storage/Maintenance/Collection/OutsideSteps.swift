@@ -86,7 +86,7 @@ enum StoreSteps {
         .each(keys[...], from: []) { found, key in exists(key).then { .done($0 ? found + [key] : found) } }
     }
 
-    /// - Parameter check: runs before each request.
+    /// - Parameter check: runs before each batch.
     /// - Returns: the keys that may still exist.
     static func tryToDelete(_ keys: [String], check: OutsideSteps<Void>) -> OutsideSteps<Set<String>> {
         let starts = Array(stride(from: 0, to: keys.count, by: deletionCountMax))
