@@ -104,7 +104,8 @@ struct CollectionTests {
                 var claim = ClaimTaking(restoringAs: .unused(), of: file.state.lineages, at: file.index).steps(in: "far")
                 _ = try cluster.advance(&round, by: head)
                 _ = try file.advance(&claim, by: claimed)
-                _ = try cluster.run(round)
+                // An adopter ends its round when it sees even a late claim.
+                _ = try? cluster.run(round)
                 let isAccepted = try file.run(claim)
                 #expect(!isAccepted || cluster.segmentCounts(copy) == [2], "after \(head) and \(claimed) steps")
                 outcomes.insert(isAccepted)

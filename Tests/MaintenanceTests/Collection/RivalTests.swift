@@ -7,7 +7,9 @@ struct RivalTests {
     private let cluster = CollectingCluster()
 
     /// Lets the round delete its first segments. Then the rival runs a round of its own, and the first one goes on.
-    private func interrupt(_ collector: CollectingCluster, by rival: CollectingCluster, among copies: [OutsideCopy]) throws {
+    private func interrupt(
+        _ collector: CollectingCluster, by rival: CollectingCluster, among copies: [OutsideCopy], then: () throws -> Void = {}
+    ) throws {
         let segments = copies.flatMap { [$0.key(segment: 0), $0.key(segment: 1)] }
         var left: Int { segments.count(where: cluster.bucket.keys.contains) }
         collector.limit = .lifted
@@ -16,9 +18,10 @@ struct RivalTests {
         let before = left
         try #require(before > 0)
         #expect(try rival.run(rival.round(after: 0)).isStopped)
+        try then()
 
         let error = #expect(throws: EngineError.self) { try collector.run(round) }
-        #expect(error?.detail.contains("another cluster") == true)
+        #expect(error?.detail.contains("deleting has stopped") == true)
         try collector.collect()
         #expect(left == before)
     }
@@ -32,14 +35,40 @@ struct RivalTests {
         try interrupt(cluster, by: clone, among: copies)
     }
 
-    @Test(arguments: [false, true]) func aReturningOwnerStopsItsAdopter(isSweeping: Bool) throws {
+    @Test(arguments: [false, true], [false, true]) func aReturningOwnerStopsItsAdopter(isSweeping: Bool, forks: Bool) throws {
         let copies = (0..<(isSweeping ? 3 : 260)).map { _ in cluster.put() }
         let heir = isSweeping ? CollectingCluster(cluster.bucket) : try #require(try cluster.restored())
         try cluster.drop(cluster.claimName)
         try heir.adopt(cluster)
         _ = try heir.run(heir.round(after: 0))
         copies.forEach(heir.release)
-        try interrupt(heir, by: cluster, among: copies)
+        try interrupt(heir, by: cluster, among: copies) {
+            guard forks else { return }
+            let fork = LineageFork(from: cluster.state.lineage, at: cluster.index, to: .unused())
+            try cluster.run(fork.prepare(cluster.state.lineages[store: "far"]))
+            try cluster.drop(cluster.claimName)
+        }
+    }
+
+    @Test func anAdoptersOwnBackupIsNoRival() throws {
+        let (kept, first, second) = (cluster.put(), cluster.put(), cluster.put())
+        let heir = try #require(try cluster.restored())
+        heir.records.removeAll { $0.copy != kept }
+        try heir.adopt(cluster)
+        _ = try heir.run(heir.round(after: 0))
+        var round = heir.round()
+        while heir.segmentCounts(first, second) == [2, 2] { try #require(try heir.advance(&round, by: 1) == nil) }
+        #expect(try heir.backup("b") != nil)
+        _ = try heir.run(round)
+        #expect(heir.segmentCounts(kept, first, second) == [2, 0, 0])
+    }
+
+    @Test func aCloneIsReportedAlthoughTheStoreIsFull() throws {
+        let clone = cluster.clone()
+        try cluster.collect()
+        let round = CollectionRound(
+            store: "far", lineage: clone.state.lineage, keepMilliseconds: 0, passed: 0, appliedByAll: .max, token: 1)
+        #expect(try clone.run(round.stepsWithoutPuts).problem?.contains("cloned") == true)
     }
 
     @Test func aCloneOfTheAdopterStopsItsSweep() throws {

@@ -117,6 +117,10 @@ package final class OutsideCollector: Sendable {
             guard error.code == .outsideStoreFull else { throw error }
             if let report = try? await perform(round.stepsWithoutPuts, in: store) {
                 if report.unconfirmedCount > 0 { return report }
+                // As a failure it is retried soon, which puts the conflict key once there is space.
+                if report.isStopped, let problem = report.problem {
+                    throw EngineError(error.code, "\(error.detail); \(problem)")
+                }
                 _ = update(store) { ($0.deletedCount, $0.unconfirmedCount) = ($0.deletedCount + report.deletedCount, 0) }
             }
             let advice = "raise its quota or add space, because deleted objects are only removed once it accepts a write"

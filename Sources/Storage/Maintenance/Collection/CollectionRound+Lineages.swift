@@ -75,7 +75,7 @@ extension CollectionRound {
     /// No later round looks again, so a second pass finds what a wrong listing has hidden from the first.
     private func sweepAdopted(_ other: OutsideID, count: UInt64, _ progress: Progress) -> OutsideSteps<UInt64> {
         let pass: @Sendable (BodyCount) -> OutsideSteps<BodyCount> = { swept in
-            sweep(other, after: nil, count: swept) { StoreSteps.delete($0, check: requireNoRival(in: progress.owned)) }
+            sweep(other, after: nil, count: swept) { StoreSteps.delete($0, check: requireNoRival(progress)) }
         }
         return pass(BodyCount()).then(pass).then { swept in
             write(.swept, other).then { _ in .done(count + swept.count) }
@@ -155,7 +155,7 @@ extension CollectionRound {
         return LineageSurvey.of(other.id).then { survey in
             let claims = survey.claims.filter { $0.name == claim.name } + [claim, other.tailClaim(named: claim.name) ?? claim]
             // A clone relies on the same claims.
-            return StoreSteps.delete(Set(claims.flatMap(\.keys)).sorted(), check: requireNoRival(in: []))
+            return StoreSteps.delete(Set(claims.flatMap(\.keys)).sorted(), check: requireNoClone)
         }.then { _ in write(.forget, other.id, index: other.adoptionIndex) }
     }
 }

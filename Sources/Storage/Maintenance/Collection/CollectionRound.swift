@@ -79,7 +79,9 @@ package struct CollectionRound: Sendable {
     package var stepsWithoutPuts: OutsideSteps<Report> {
         surveyAndNote(lineage).then { survey in
             read { (state, record) throws(MetadataReadError) in
-                guard reasonToStop(survey, record, applied: try state.appliedIndex()) == nil else { return .done(Report()) }
+                if let reason = reasonToStop(survey, record, applied: try state.appliedIndex()) {
+                    return .done(stopped(because: reason))
+                }
                 let shown = survey.greatestRound.map { [ownerKey, $0.key(in: lineage)] }
                 return survey.claimsBeforeDeleting(containing: shown ?? []).then { claims in
                     let progress = Progress(
@@ -132,23 +134,40 @@ package struct CollectionRound: Sendable {
     func stop(because reason: String, _ survey: LineageSurvey) -> OutsideSteps<Report> {
         // The other side may see nothing wrong, so the key stops it too.
         StoreSteps.put(HorizonKey.conflict(in: lineage), unless: survey.hasConflict).then { _ in
-            var report = Report()
-            report.isStopped = true
-            report.problem =
-                "nothing is deleted because \(reason); scrub the store, then run `rustfs-admin store adopt \(lineage)`"
-            return .done(report)
+            .done(stopped(because: reason))
         }
     }
 
-    /// A round can take hours, during which a clone may start, or the owner of an adopted lineage may return. The clone puts the
-    /// conflict key, and the owner its claim. Our next round reports which one it was.
-    func requireNoRival(in owned: Set<OutsideID>) -> OutsideSteps<Void> {
-        let owners = owned.subtracting([lineage]).map { OutsideClaim(ownerOf: $0).askedKey }
-        return StoreSteps.existing(among: [HorizonKey.conflict(in: lineage)] + owners.sorted()).then { found in
-            guard let key = found.first else { return .done(()) }
-            let problem = "deleting has stopped because the key \(key) shows that another cluster may need the bodies"
-            return .refused(EngineError(.preconditionFailed, problem))
+    private func stopped(because reason: String) -> Report {
+        var report = Report()
+        report.isStopped = true
+        report.problem =
+            "nothing is deleted because \(reason); stop any copy of this cluster, scrub the store, then run `rustfs-admin store adopt \(lineage)`"
+        return report
+    }
+
+    /// A round can take hours, during which a clone may start, or the owner of an adopted lineage may return.
+    func requireNoRival(_ progress: Progress) -> OutsideSteps<Void> {
+        let adopted = progress.others.filter { progress.owned.contains($0.id) }
+        let unclaimed = OutsideSteps<Void>.each(adopted[...], from: ()) { _, other in
+            LineageSurvey.of(other.id, containing: [HorizonKey.end(of: other.id, by: lineage)]).then { survey in
+                // Our own horizon protects the backups that we have taken meanwhile.
+                let ownClaims = progress.claims + survey.claims.filter { $0.holder == lineage }
+                return interrupt(for: other.obstacle(among: survey.claims, own: lineage, ownClaims: ownClaims))
+            }
         }
+        return unclaimed.then { _ in requireNoClone }
+    }
+
+    var requireNoClone: OutsideSteps<Void> {
+        StoreSteps.exists(HorizonKey.conflict(in: lineage)).then {
+            interrupt(for: $0 ? "lineage \(lineage) has a second history" : nil)
+        }
+    }
+
+    private func interrupt(for reason: String?) -> OutsideSteps<Void> {
+        guard let reason else { return .done(()) }
+        return .refused(EngineError(.preconditionFailed, "deleting has stopped because \(reason)"))
     }
 
     // MARK: The horizon
@@ -253,7 +272,7 @@ package struct CollectionRound: Sendable {
         let keys = OutsideSteps<[String]>.each(owned.filter { !$0.isWhole }[...], from: known) { keys, record in
             StoreSteps.keys(twiceUnder: record.copy.keyPrefix).then { .done(keys + $0) }
         }
-        return keys.then { StoreSteps.tryToDelete($0, check: requireNoRival(in: progress.owned)) }.then { left in
+        return keys.then { StoreSteps.tryToDelete($0, check: requireNoRival(progress)) }.then { left in
             let remaining = Set(left.compactMap { OutsideCopy.parse($0, store: store)?.copy })
             let gone = records.map(\.copy).filter { !remaining.contains($0) }
             var next = progress
