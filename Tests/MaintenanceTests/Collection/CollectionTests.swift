@@ -105,7 +105,9 @@ struct CollectionTests {
                 _ = try cluster.advance(&round, by: head)
                 _ = try file.advance(&claim, by: claimed)
                 // An adopter ends its round when it sees even a late claim.
-                _ = try? cluster.run(round)
+                do { _ = try cluster.run(round) } catch let error as EngineError {
+                    #expect(isAdopting && error.detail.contains("deleting has stopped"))
+                }
                 let isAccepted = try file.run(claim)
                 #expect(!isAccepted || cluster.segmentCounts(copy) == [2], "after \(head) and \(claimed) steps")
                 outcomes.insert(isAccepted)

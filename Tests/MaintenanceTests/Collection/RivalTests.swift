@@ -50,10 +50,13 @@ struct RivalTests {
         }
     }
 
-    @Test func anAdoptersOwnBackupIsNoRival() throws {
-        let (kept, first, second) = (cluster.put(), cluster.put(), cluster.put())
-        let heir = try #require(try cluster.restored())
-        heir.records.removeAll { $0.copy != kept }
+    @Test(arguments: [false, true]) func anAdoptersOwnBackupIsNoRival(hasTail: Bool) throws {
+        try cluster.collect()
+        let kept = cluster.put()
+        let next = try hasTail ? cluster.founding(at: cluster.index + 10, committed: cluster.index) : cluster.restored()
+        let heir = try #require(next)
+        let (first, second) = (cluster.put(), cluster.put())
+        try cluster.drop(cluster.claimName)
         try heir.adopt(cluster)
         _ = try heir.run(heir.round(after: 0))
         var round = heir.round()

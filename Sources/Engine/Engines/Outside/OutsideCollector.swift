@@ -119,7 +119,7 @@ package final class OutsideCollector: Sendable {
                 if report.unconfirmedCount > 0 { return report }
                 // As a failure it is retried soon, which puts the conflict key once there is space.
                 if report.isStopped, let problem = report.problem {
-                    throw EngineError(error.code, "\(error.detail); \(problem)")
+                    throw EngineError(error.code, "\(error.detail); raise its quota or add space first. Also, \(problem)")
                 }
                 _ = update(store) { ($0.deletedCount, $0.unconfirmedCount) = ($0.deletedCount + report.deletedCount, 0) }
             }

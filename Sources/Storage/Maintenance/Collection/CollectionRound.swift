@@ -142,7 +142,7 @@ package struct CollectionRound: Sendable {
         var report = Report()
         report.isStopped = true
         report.problem =
-            "nothing is deleted because \(reason); stop any copy of this cluster, scrub the store, then run `rustfs-admin store adopt \(lineage)`"
+            "nothing is deleted because \(reason); stop any clone, scrub the store, then run `rustfs-admin store adopt \(lineage)`"
         return report
     }
 
@@ -151,9 +151,12 @@ package struct CollectionRound: Sendable {
         let adopted = progress.others.filter { progress.owned.contains($0.id) }
         let unclaimed = OutsideSteps<Void>.each(adopted[...], from: ()) { _, other in
             LineageSurvey.of(other.id, containing: [HorizonKey.end(of: other.id, by: lineage)]).then { survey in
-                // Our own horizon protects the backups that we have taken meanwhile.
-                let ownClaims = progress.claims + survey.claims.filter { $0.holder == lineage }
-                return interrupt(for: other.obstacle(among: survey.claims, own: lineage, ownClaims: ownClaims))
+                // Our own horizon protects our new backups. Each claim names us as its holder, or follows one in our lineage.
+                let known = progress.claims + survey.claims.filter { $0.holder == lineage }
+                if other.obstacle(among: survey.claims, own: lineage, ownClaims: known) == nil { return .done(()) }
+                return LineageSurvey.of(lineage).then {
+                    interrupt(for: other.obstacle(among: survey.claims, own: lineage, ownClaims: known + $0.claims))
+                }
             }
         }
         return unclaimed.then { _ in requireNoClone }
