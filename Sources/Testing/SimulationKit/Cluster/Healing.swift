@@ -103,11 +103,15 @@ final class Healing: SimulationPart {
             if pair[0] != pair[1] { return "the objects of a pair are of different transactions" }
         }
         guard let bucket = try reader.bucket(named: Workload.versionedBucket) else { return nil }
-        var moving: [VersionFlags] = []
+        var moving: [VersionRecord] = []
         for key in Workload.moving {
-            if let newest = try reader.newest(of: Action.key(key), in: bucket) { moving.append(newest.record.flags) }
+            if let newest = try reader.newest(of: Action.key(key), in: bucket) { moving.append(newest.record) }
         }
-        guard !moving.isEmpty, moving.allSatisfy({ $0.contains(.isDeleteMarker) }) else { return nil }
+        // A marker with another tag stands for a version that a restore has given up, which invariant 50 judges.
+        let tagOfRename = EntityTag(high: 0, low: 0)
+        guard !moving.isEmpty, moving.allSatisfy({ $0.flags.contains(.isDeleteMarker) && $0.etag == tagOfRename }) else {
+            return nil
+        }
         return "an object that is only renamed is gone"
     }
 
