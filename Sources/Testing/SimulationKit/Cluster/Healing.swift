@@ -107,11 +107,10 @@ final class Healing: SimulationPart {
         for key in Workload.moving {
             if let newest = try reader.newest(of: Action.key(key), in: bucket) { moving.append(newest.record) }
         }
-        // A marker with another tag stands for a version that a restore has given up, which invariant 50 judges.
-        let tagOfRename = EntityTag(high: 0, low: 0)
-        guard !moving.isEmpty, moving.allSatisfy({ $0.flags.contains(.isDeleteMarker) && $0.etag == tagOfRename }) else {
-            return nil
-        }
+        guard !moving.isEmpty, moving.allSatisfy({ $0.flags.contains(.isDeleteMarker) }) else { return nil }
+        // A restore leaves a marker with a nonzero tag for a version that it gives up. Invariant 50 checks that its body was lost.
+        let hasGivenUp = simulation.outside.oracle.events[.givenUp] != nil
+        if hasGivenUp, moving.contains(where: { $0.etag != EntityTag(high: 0, low: 0) }) { return nil }
         return "an object that is only renamed is gone"
     }
 

@@ -91,7 +91,9 @@ struct ReferenceReplica {
         try feed.applied(entry.index, at: version, before: before, snapshot)
         for operation in report.operations {
             switch operation.result {
-            case .applied(let outcome): try note(operation, outcome, entry, clients)
+            case .applied(let outcome):
+                try note(operation, outcome, entry, clients)
+                try checkRename(entry, outcome, before: before)
             case .acknowledged:
                 guard let number = Self.operationNumber(entry), !clients.isAnswered(number) else { continue }
                 throw InvariantViolation(
@@ -102,6 +104,17 @@ struct ReferenceReplica {
             }
         }
         return (report.effects, replacement)
+    }
+
+    /// A rename of the moving object either takes it to the other key, or is refused and changes neither key.
+    private func checkRename(_ entry: Entry, _ outcome: MetadataOutcome, before: ReferenceFeed.Tags) throws(InvariantViolation)
+    {
+        guard case .change(let result) = outcome, case .renameObject? = entry.changes.first,
+            let source = before.first, Workload.moving.contains(source.object.key)
+        else { return }
+        let after: [EntityTag?] = try ReferenceFeed.tags(of: before.map(\.object), in: snapshot).map(\.etag)
+        let expected: [EntityTag?] = if case .success = result { [nil, source.etag] } else { before.map(\.etag) }
+        try ensure(.transactionsAreWhole, after == expected, "the rename at \(entry.index) leaves \(after), not \(expected)")
     }
 
     // MARK: Restores

@@ -101,6 +101,39 @@ extension SimulatedRestores {
         return true
     }
 
+    /// All later expectations come from the amended state, so this is the only check that the restore gives up no more than it must.
+    private func giveUpLostBodies(_ proof: SimulatedProof) throws {
+        guard !proof.lost.isEmpty else { return }
+        let (number, oracle, before) = (proof.restore.number, simulation.outside.oracle, proof.saved)
+        for id in proof.lost.sorted() {
+            let isReadable = try committed?.bodyReference(id) != nil
+            try ensure(.namedCopiesAreWhole, !isReadable, "restore \(number) gives up \(id), which the cluster can read")
+            if let saved = try before.bodyReference(id), let copy = saved.copy {
+                let isWhole = oracle.isWhole(copy, length: saved.length)
+                try ensure(.namedCopiesAreWhole, !isWhole, "restore \(number) gives up \(id), although its copy is whole")
+            }
+            oracle.count(.givenUp)
+        }
+        try StateAmendment.apply(before.objects(needing: proof.lost).map { .giveUp($0) }, to: proof.store)
+        let remaining = Set(try versions(in: proof.saved))
+        for version in try versions(in: before) where !version.flags.contains(.hasManifest) {
+            let isLost = version.bodyID.map(proof.lost.contains) ?? false
+            try ensure(
+                .namedCopiesAreWhole, remaining.contains(version) != isLost,
+                "restore \(number) \(isLost ? "keeps a version whose body is" : "gives up a version whose body is not") lost")
+        }
+    }
+
+    private func versions(in reader: SimulatedReader) throws(MetadataReadError) -> [VersionRecord] {
+        var found: [VersionRecord] = []
+        var cursor = try reader.cursor(in: KeySchema.objects, from: [], to: [0xFF])
+        while cursor.isValid {
+            found.append(try cursor.decodeValue(VersionRecord.decode))
+            try cursor.step()
+        }
+        return found
+    }
+
     private func searchEnded(_ proof: SimulatedProof) throws {
         proof.openCount -= 1
         guard proof.openCount == 0 else { return }
@@ -108,13 +141,7 @@ extension SimulatedRestores {
         guard !proof.hasFailed, simulation.checker?.reference.state.restore.preparation?.restore == restore.attempt.id else {
             return fail(restore.number)
         }
-        for id in proof.lost.sorted() {
-            let isReadable = try committed?.bodyReference(id) != nil
-            try ensure(
-                .namedCopiesAreWhole, !isReadable, "restore \(restore.number) gives up \(id), which the cluster can read")
-            simulation.outside.oracle.count(.givenUp)
-        }
-        try StateAmendment.apply(proof.saved.objects(needing: proof.lost).map { .giveUp($0) }, to: store)
+        try giveUpLostBodies(proof)
         if let fork = try StateAmendment.forking(proof.saved.outsideState(), to: proof.lineage, claimed: proof.claimed) {
             guard proof.node.version >= .lastGoodCopy else { return fail(restore.number) }
             try StateAmendment.apply([fork], to: store)
