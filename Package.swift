@@ -202,14 +202,15 @@ let package = Package(
 
         module("Sources/Programs/CDispatchGuard"),
         .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
+        module("Sources/Programs/ProgramMain", ["KeyValueStore", "ArgumentParser"]),
         module(
             "Sources/Programs/SnapshotLocations",
             ["Addresses", "Backup", "Engines", "FileAccess", "S3Requests", "Telemetry", "ArgumentParser", "Crypto", "NIOCore"]),
         program(
             "Sources/Programs/rustfs-admin",
             [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration", "S3Requests",
-                "SavedFiles",
+                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration", "ProgramMain",
+                "S3Requests", "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
             ]),
@@ -219,8 +220,8 @@ let package = Package(
                 "AccessLog", "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
                 "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
                 "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
-                "PeerTransport", "Raft", "ReplicaCore", "Replication", "RequestLog", "RustFSMetadata", "S3API", "S3Requests",
-                "SavedFiles",
+                "PeerTransport", "ProgramMain", "Raft", "ReplicaCore", "Replication", "RequestLog", "RustFSMetadata", "S3API",
+                "S3Requests", "SavedFiles",
                 "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
                 "WebConsole",
                 "ArgumentParser", "Logging",

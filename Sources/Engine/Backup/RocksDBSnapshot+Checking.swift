@@ -3,6 +3,7 @@ import KeyValueStore
 import MetadataState
 import NIOCore
 import NIOPosix
+import Synchronization
 
 extension RocksDBSnapshot {
     /// One thread at a time cuts the slices, so many more would only wait.
@@ -17,9 +18,12 @@ extension RocksDBSnapshot {
                 let helpers = NIOThreadPool(numberOfThreads: helperCount)
                 helpers.start()
                 let done = DispatchSemaphore(value: 0)
+                // A helper keeps its job for a moment after it has signalled. That must not keep the database open.
+                let lent = Mutex<(@Sendable () -> Void)?>(work)
+                defer { lent.withLock { $0 = nil } }
                 for _ in 0..<helperCount {
                     helpers.submit { _ in
-                        work()
+                        lent.withLock { $0 }?()
                         done.signal()
                     }
                 }

@@ -1,6 +1,7 @@
 import AdminDocuments
 import ArgumentParser
 import Foundation
+import ProgramMain
 
 /// The operator's command line: most subcommands are requests to the administration interface of a node.
 @main
@@ -32,7 +33,7 @@ struct RustFSAdmin: AsyncParsableCommand {
             Console.warn("rustfs-admin: \(unknown.message)")
             exit(withError: ExitCode.usage)
         }
-        await main(nil)
+        await runAndExit()
     }
 }
 

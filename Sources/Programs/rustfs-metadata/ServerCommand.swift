@@ -1,5 +1,6 @@
 import AdminDocuments
 import ArgumentParser
+import ProgramMain
 
 /// The program: its subcommands, of which `serve` needs no name.
 @main
@@ -11,6 +12,8 @@ struct ServerCommand: AsyncParsableCommand {
         subcommands: [Serve.self, SnapshotCommands.self, Restore.self, Rejoin.self, Reinstate.self],
         defaultSubcommand: Serve.self
     )
+
+    static func main() async { await runAndExit() }
 }
 
 /// Exit codes after sysexits.h; each command's help lists them. Usage errors (64) are swift-argument-parser's own.

@@ -16,6 +16,7 @@ import Glibc
     let fileSystem: OpaquePointer?
 
     init(_ options: RocksDBOptions, path: String, families: [ColumnFamily], access: RocksDBAccess) {
+        RocksDBExit.willOpenDatabase()
         let blockCache = unsafe Self.makeCache(byteCount: options.blockCacheBytes)
         let database = unsafe rocksdb_options_create().unsafelyUnwrapped
         unsafe self.blockCache = blockCache
@@ -53,6 +54,7 @@ import Glibc
         unsafe rocksdb_cache_destroy(blockCache)
         if let memory = unsafe memory { unsafe rocksdb_env_destroy(memory) }
         unsafe crocksdb_file_system_destroy(fileSystem)
+        RocksDBExit.didCloseDatabase()
     }
 
     /// A block must fit into one shard of the cache, and an unpartitioned filter can have several megabytes.
