@@ -113,7 +113,11 @@ struct ReferenceReplica {
             let source = before.first, Workload.moving.contains(source.object.key)
         else { return }
         let after: [EntityTag?] = try ReferenceFeed.tags(of: before.map(\.object), in: snapshot).map(\.etag)
-        let expected: [EntityTag?] = if case .success = result { [nil, source.etag] } else { before.map(\.etag) }
+        var expected: [EntityTag?] = before.map(\.etag)
+        if case .success = result {
+            try ensure(.transactionsAreWhole, source.etag != nil, "the rename at \(entry.index) succeeds without a source")
+            expected = [nil, source.etag]
+        }
         try ensure(.transactionsAreWhole, after == expected, "the rename at \(entry.index) leaves \(after), not \(expected)")
     }
 
