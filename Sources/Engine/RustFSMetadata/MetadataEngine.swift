@@ -90,6 +90,8 @@ public final class EngineCore: Sendable {
 extension MetadataEngine {
     /// Finishes the writes in progress and releases the directory. Later calls throw ``MetadataError/Code/unavailable``. You
     /// may call this method more than once; each call returns when the engine is closed.
+    ///
+    /// Call it before the program exits. Otherwise the store's background work may abort the process during its exit.
     public func close() async { await core.close() }
 
     var engine: any EngineCore.Engine { core.engine }

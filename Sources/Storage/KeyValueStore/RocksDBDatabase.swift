@@ -57,6 +57,7 @@ import Synchronization
         unsafe rocksdb_options_set_create_if_missing(native.database, hasStore ? 0 : 1)
         var handles = unsafe [OpaquePointer?](repeating: nil, count: all.count)
         let handle = try unsafe Self.open(path: path, families: all, native: native, access: access, handles: &handles)
+        RocksDBExit.didOpenDatabase()
         let opened = unsafe handles.compactMap { unsafe $0 }
         self.path = path
         unsafe self.handle = handle
@@ -87,9 +88,11 @@ import Synchronization
     }
 
     deinit {
-        unsafe families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
-        unsafe rocksdb_column_family_handle_destroy(defaultFamily)
-        unsafe rocksdb_close(handle)
+        RocksDBExit.closing {
+            unsafe families.forEach { unsafe rocksdb_column_family_handle_destroy($0) }
+            unsafe rocksdb_column_family_handle_destroy(defaultFamily)
+            unsafe rocksdb_close(handle)
+        }
         onClosed?()
     }
 
@@ -109,7 +112,7 @@ import Synchronization
         }
         // RocksDB's own last flush would wait for compactions, which a full disk may put off for ever.
         if access == .all, needsFlush() { try? flush(mayStallWrites: true) }
-        unsafe rocksdb_cancel_all_background_work(handle, 1)
+        RocksDBExit.closing { unsafe rocksdb_cancel_all_background_work(handle, 1) }
     }
 
     /// - Throws: `.invalidArgument` for a family that the store was not opened with, `.closed`.
