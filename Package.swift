@@ -333,6 +333,7 @@ let package = Package(
         tests(
             "Tests/PeerTransportTests",
             ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
+        tests("Tests/ProgramMainTests", ["KeyValueStore", "ProgramMain", "ArgumentParser"]),
         tests(
             "Tests/PromotionCoreTests",
             ["InMemoryStorage", "KeyValueStore", "MetadataState", "PromotionCore", "Raft", "ReplicaCore", "ReplicaTestKit"]),
