@@ -14,7 +14,7 @@ from google.protobuf.message import Message
 from ._clock import now, until
 from ._generated import metadata_pb2 as m
 from ._nodes import Nodes, strong_level, unreported_level
-from .errors import MetadataError, Unauthenticated, Unavailable
+from .errors import MetadataError, PermissionDenied, Unauthenticated, Unavailable
 from .types import Change, ListedObject, ListedVersion, ObjectInfo, Position, body_of, time_of
 
 Item = TypeVar("Item")
@@ -178,13 +178,19 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         return ObjectInfo._of(answer.object if answer else m.Object())
 
     def _go_on_from_here(self, failure: MetadataError, deadline: float) -> None:
-        request = m.DownloadObjectRequest()
+        request, by_version = m.DownloadObjectRequest(), m.DownloadObjectRequest()
         request.CopyFrom(self._request)
+        request.offset, request.length = self._offset, self._end - self._offset
+        by_version.CopyFrom(request)
         # A request names a version or a moment, not both.
-        request.ClearField("as_of")
-        request.version_id, request.offset, request.length = self.info.version_id, self._offset, self._end - self._offset
+        by_version.ClearField("as_of")
+        by_version.version_id = self.info.version_id
         self._was_resumed = True
-        self._go_on(request, failure, deadline)
+        try:
+            self._go_on(by_version, failure, deadline)
+        except PermissionDenied:
+            # Naming a version requires s3:GetObjectVersion, which the caller's own request may not have needed.
+            self._go_on(request, failure, deadline)
         info = self._read_info()
         # Tags may change. What is said of the bytes does not, as long as they are the same.
         if (info.version_id, info.etag, info.size, info.modified) != (
