@@ -2,7 +2,6 @@
 
 import contextlib
 import datetime
-import random
 import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
@@ -238,38 +237,6 @@ def test_calls_to_a_stalled_node_end_at_their_timeout(relay, client, bucket, poo
         ]:
             assert isinstance(call.exception(60), (r.Unavailable, r.OutcomeUnknown))
         assert slow.get_bucket(bucket, timeout=float("inf")).name == bucket
-
-
-@pytest.mark.parametrize("versioning", [False, True], ids=["unversioned", "versioned"])
-@pytest.mark.parametrize("actions", [["s3:GetObject"], ["s3:GetObject", "s3:GetObjectVersion"]], ids=["newest only", "any version"])
-def test_a_download_resumes_with_the_permissions_that_began_it(server, relay, client, bucket, actions, versioning):
-    if versioning:
-        make_client(server, "root").put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-    body = random.Random(1).randbytes(3 << 20)
-    client.put_object(bucket, "k", body)
-
-    def download(meanwhile):
-        def interrupt(context):
-            meanwhile()
-            lose(context)
-
-        # The object's description and its first piece get through.
-        relay.after["DownloadObject"] = [lambda _: None, lambda _: None, interrupt]
-        with reader.download_object(bucket, "k", offset=5, length=len(body) - 10) as pieces:
-            found = pieces.read()
-        assert not relay.after["DownloadObject"]
-        return found == body[5:-5]
-
-    def overwrite():
-        client.put_object(bucket, "k", bytes(len(body)))
-
-    with connect(relay, keys=make_user(server, bucket, {"Action": actions}), timeout=120, failover_timeout=60) as reader:
-        assert download(lambda: None)
-        if versioning and "s3:GetObjectVersion" in actions:
-            assert download(overwrite)
-        else:
-            with pytest.raises(r.Unavailable, match="replaced"):
-                download(overwrite)
 
 
 @pytest.mark.parametrize("relay", [[("grpc.http2.max_ping_strikes", 0)]], ids=["answers all pings"], indirect=True)

@@ -147,10 +147,16 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         rest = self.info.size - request.offset
         self._end = request.offset + (min(request.length, rest) if request.length else rest)
         self._offset = request.offset
+        self._unread, self._was_replaced = b"", False
 
     def __next__(self) -> bytes:
         deadline = self._next_deadline()
         while True:
+            if self._was_replaced:
+                raise Unavailable("The object was replaced while it was read.")
+            if self._unread:
+                piece, self._unread = self._unread, b""
+                return piece
             try:
                 answer = self._next_answer(deadline)
                 if answer is not None:
@@ -170,14 +176,38 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         return self._strong_level if self._was_resumed else super().consistency
 
     def read(self) -> bytes:
-        """All that is left, at once."""
-        return b"".join(self)
+        """All that is left, at once. If it fails, the next call also returns what this one had received."""
+        pieces: list[bytes] = []
+        try:
+            while (piece := next(self, None)) is not None:
+                pieces.append(piece)
+        except BaseException:
+            self._unread = b"".join([*pieces, self._unread])
+            raise
+        return b"".join(pieces)
 
     def _read_info(self) -> ObjectInfo:
         answer = self._next_answer(math.inf)
         return ObjectInfo._of(answer.object if answer else m.Object())
 
     def _go_on_from_here(self, failure: MetadataError, deadline: float) -> None:
+        self._was_resumed = True
+        try:
+            self._ask_for_the_rest(failure, deadline)
+        except MetadataError as error:
+            if error.code != "InvalidRange" and not self._is_closed:
+                raise
+            is_same = False
+        else:
+            info = self._read_info()
+            # Tags may change. What is said of the bytes does not, as long as they are the same.
+            is_same = (info.version_id, info.etag, info.size, info.modified) == (
+                self.info.version_id, self.info.etag, self.info.size, self.info.modified)
+        if not is_same and not self._is_closed:
+            self._was_replaced = True
+            self.close()
+
+    def _ask_for_the_rest(self, failure: MetadataError, deadline: float) -> None:
         request, by_version = m.DownloadObjectRequest(), m.DownloadObjectRequest()
         request.CopyFrom(self._request)
         request.offset, request.length = self._offset, self._end - self._offset
@@ -185,19 +215,11 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         # A request names a version or a moment, not both.
         by_version.ClearField("as_of")
         by_version.version_id = self.info.version_id
-        self._was_resumed = True
         try:
             self._go_on(by_version, failure, deadline)
         except PermissionDenied:
             # Naming a version requires s3:GetObjectVersion, which the caller's own request may not have needed.
             self._go_on(request, failure, deadline)
-        info = self._read_info()
-        # Tags may change. What is said of the bytes does not, as long as they are the same.
-        if (info.version_id, info.etag, info.size, info.modified) != (
-            self.info.version_id, self.info.etag, self.info.size, self.info.modified
-        ) and not self._is_closed:
-            self.close()
-            raise Unavailable("The object was replaced while it was read.")
 
 
 class Watch(_Stream[Change, m.WatchResponse]):
