@@ -65,12 +65,12 @@ class Driver:
         server = self._start("tls", f"tls:\n  certificate_file: {own.file}\n  private_key_file: {own.key_file}\n")
         return [server.grpc_address, authority.file, Certificate(self.directory, "stranger").file]
 
-    def create_key(self):
+    def create_key(self, user="app", action="s3:*"):
         iam = self._aws("iam")
-        iam.create_user(UserName="app")
-        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}
-        iam.put_user_policy(UserName="app", PolicyName="all", PolicyDocument=json.dumps(policy))
-        key = iam.create_access_key(UserName="app")["AccessKey"]
+        iam.create_user(UserName=user)
+        policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": action, "Resource": "*"}]}
+        iam.put_user_policy(UserName=user, PolicyName="all", PolicyDocument=json.dumps(policy))
+        key = iam.create_access_key(UserName=user)["AccessKey"]
         return [key["AccessKeyId"], key["SecretAccessKey"]]
 
     def delete_key(self, key):

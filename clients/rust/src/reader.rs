@@ -116,13 +116,14 @@ impl Download {
 
     async fn resume(&mut self, client: Client) -> Result<()> {
         // Naming the version requires another permission, so that is the second choice.
-        for version_id in [self.request.version_id.clone(), self.info.version_id.clone()] {
+        for (version_id, is_second) in [(self.request.version_id.clone(), false), (self.info.version_id.clone(), true)] {
             self.request.version_id = version_id;
             match start(&client, &self.request).await {
                 Ok((response, info)) if (&info.etag, info.size, info.modified) == (&self.info.etag, self.info.size, self.info.modified) => {
                     self.response = response;
                     return Ok(());
                 }
+                Err(error) if is_second && error.kind() == ErrorKind::PermissionDenied => {}
                 Err(error) if !error.is_verdict() => return Err(error),
                 _ => {}
             }

@@ -118,6 +118,24 @@ async fn a_download_resumes_only_with_the_same_body() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_download_resumes_without_the_permission_for_versions() -> Result<()> {
+    let (owner, key) = (with_bucket("newest").await?, ask("create_key newest s3:GetObject").await);
+    let start = || {
+        let count = AtomicUsize::new(0);
+        let builder = Client::builder(owner.endpoints(), Credentials::new(&key[0], &key[1]));
+        let client = faulty(builder, move |name, _| name == "DownloadObject" && count.fetch_add(1, SeqCst) == 4);
+        async move { client.get_object_reader("newest", "k", default()).await }
+    };
+    owner.put_object("newest", "k", pattern(6 << 20).into(), default()).await?;
+    assert!(read_all(start().await?).await == pattern(6 << 20));
+    let mut reader = start().await?;
+    owner.put_object("newest", "k", vec![0; 6 << 20].into(), default()).await?;
+    let error = reader.read_to_end(&mut Vec::new()).await.unwrap_err();
+    assert!(error.to_string().contains("replaced"), "{error}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_lease_whose_renewals_go_unanswered_is_lost() -> Result<()> {
     let client = faulty(Client::builder(ask("server").await, root()), |method, _| method == "KeepAlive");
     match client.with_timeout(5 * SECOND).grant_lease(SECOND).await {
