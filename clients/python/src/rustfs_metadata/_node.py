@@ -324,7 +324,7 @@ class Answers(Iterator[Answer], Generic[Answer]):
         self.node = node
         self.level: str | None = None
         self._call, self._progress, self._patience = call, progress or _Progress(), patience
-        self._is_late = self.is_over = False
+        self._is_late = self._was_interrupted = self.is_over = False
         self._first: Answer | None = self._read(now() + timeout)
 
     def __next__(self) -> Answer:
@@ -337,6 +337,8 @@ class Answers(Iterator[Answer], Generic[Answer]):
         return first or self._read(min(deadline, now() + self._patience))
 
     def _read(self, deadline: float) -> Answer | None:
+        if self._was_interrupted:
+            raise Unavailable("An earlier read was interrupted.", status=grpc.StatusCode.CANCELLED)
         if deadline < math.inf:
             self.node.alarms.set(self._give_up, deadline)
         try:
@@ -347,6 +349,11 @@ class Answers(Iterator[Answer], Generic[Answer]):
             if self._call.cancelled():
                 raise Unavailable(_SILENT, status=grpc.StatusCode.UNAVAILABLE) from None
             raise error_of(error, is_read=True) from None
+        except BaseException:
+            # After a KeyboardInterrupt, gRPC is still receiving. Another read would lose that message, or break the channel.
+            self._was_interrupted = True
+            self.cancel()
+            raise
         finally:
             self.node.alarms.clear(self._give_up)
         if answer is None:

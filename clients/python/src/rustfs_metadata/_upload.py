@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import io
 import math
 import os
 import threading
-from collections.abc import Callable, Iterable, Iterator
-from functools import partial
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import BinaryIO, Generic
+
+from google.protobuf.message import Message
 
 from ._generated import metadata_pb2 as m
 from ._node import Answer, Node
+from ._nodes import Nodes
 from .credentials import Headers
 from .errors import MetadataError, OutcomeUnknown, Unavailable
 
@@ -36,10 +39,24 @@ class Upload(Generic[Answer]):
         self._is_touched = self._is_complete = False
         self._failure: Exception | None = None
 
-    def may_repeat(self) -> bool:
+    def run(self, nodes: Nodes, request: Message, timeout: float | None) -> Answer:
+        """A failure leaves a file where it began, so that the caller can repeat the call."""
+        try:
+            return nodes.write(request, self._send, timeout, self._may_repeat)
+        except BaseException as error:
+            with self._lock:
+                self._attempt += 1
+            if self._can_reopen:
+                with self._reading, contextlib.suppress(Exception):
+                    self._open()
+            elif self._is_touched and isinstance(error, (Unavailable, OutcomeUnknown)):
+                error.message += " (The source has been read, so a retry needs a new one.)"
+            raise
+
+    def _may_repeat(self) -> bool:
         return self._can_reopen or not self._is_touched
 
-    def send(self, node: Node, rest: float, headers: Headers) -> Answer:
+    def _send(self, node: Node, rest: float, headers: Headers) -> Answer:
         """One attempt, if the last one may be repeated. Raises what the source raises, or `MetadataError`."""
         with self._lock:
             self._attempt += 1
@@ -91,7 +108,7 @@ class Upload(Generic[Answer]):
 
 
 def _opener(source: bytes | BinaryIO | Iterable[bytes]) -> tuple[Callable[[], Iterator[bytes]], bool]:
-    """What reads the source from its beginning, and whether that can be done more than once."""
+    """What goes back to the source's beginning and reads it from there, and whether that can be done more than once."""
     if isinstance(source, (str, os.PathLike, io.TextIOBase)):
         raise TypeError(f"source must be bytes, a file opened in binary mode, or an iterable of bytes, not {type(source).__name__}")
     if isinstance(source, (bytes, bytearray, memoryview)):
@@ -99,16 +116,25 @@ def _opener(source: bytes | BinaryIO | Iterable[bytes]) -> tuple[Callable[[], It
         return lambda: (bytes(view[start : start + _PIECE_BYTES_MAX]) for start in range(0, len(view), _PIECE_BYTES_MAX)), True
     read = getattr(source, "read", None)
     if read is None:
-        return lambda: _split(source), iter(source) is not source
+        iter(source)  # Raises TypeError if it is not iterable.
+        # Any other iterable may draw from a stream, and yield only the rest of it the second time.
+        return lambda: _split(source), isinstance(source, Collection) and not isinstance(source, Iterator)
     file: BinaryIO = source  # type: ignore[assignment]
     start = file.tell() if file.seekable() else None
 
     def pieces() -> Iterator[bytes]:
         if start is not None:
             file.seek(start)
-        return iter(partial(file.read, _PIECE_BYTES_MAX), b"")
+        return _read(file)
 
     return pieces, start is not None
+
+
+def _read(file: BinaryIO) -> Iterator[bytes]:
+    while (piece := file.read(_PIECE_BYTES_MAX)) != b"":
+        if piece is None:
+            raise BlockingIOError("source must be a blocking file, but its read() returned None")
+        yield piece
 
 
 def _split(pieces: Iterable[bytes]) -> Iterator[bytes]:

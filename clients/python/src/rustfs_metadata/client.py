@@ -152,7 +152,7 @@ class Client:
         """As `put_object`, for bodies of any size: from a file that is open for reading bytes, or from pieces.
 
         `timeout`: limits each wait for the node, and no attempt begins after it. An upload that keeps moving takes as long as it needs.
-        What can be read only once is sent only once."""
+        Only bytes, seekable files and collections such as lists are sent more than once. After a failure, a file is back where it began."""
         target = put_request(bucket, key, b"", attributes, if_absent, if_match, if_revision, lease, modified).object
         return self._upload(target, source, timeout, math.inf)
 
@@ -161,7 +161,7 @@ class Client:
     ) -> PutResult:
         head = m.UploadObjectRequest(object=target)
         upload = Upload("UploadObject", head, m.PutObjectResponse, source, self._nodes.seconds(timeout), deadline)
-        return PutResult._of(self._nodes.write(target, upload.send, timeout, upload.may_repeat))
+        return PutResult._of(upload.run(self._nodes, target, timeout))
 
     def get_object(
         self, bucket: str, key: str, *, version_id: str = "", as_of: datetime | int | None = None, read: Consistency = Linearizable(),
@@ -289,7 +289,7 @@ class Client:
             head.target.external.CopyFrom(source._message())
             source = b""
         sending = Upload("UploadPart", head, m.UploadPartResponse, source, self._nodes.seconds(timeout))
-        return Part._of(self._nodes.write(head, sending.send, timeout, sending.may_repeat).part)
+        return Part._of(sending.run(self._nodes, head, timeout).part)
 
     def complete_multipart_upload(
         self, upload: MultipartUpload, parts: Iterable[Part], *, if_absent: bool = False, if_match: str | Iterable[str] = (),

@@ -153,7 +153,7 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         deadline = self._next_deadline()
         while True:
             if self._was_replaced:
-                raise Unavailable("The object was replaced while it was read.")
+                raise Unavailable("The object was replaced while it was read. Start a new download.")
             if self._unread:
                 piece, self._unread = self._unread, b""
                 return piece
@@ -176,7 +176,9 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         return self._strong_level if self._was_resumed else super().consistency
 
     def read(self) -> bytes:
-        """All that is left, at once. If it fails, the next call also returns what this one had received."""
+        """All that is left, at once. If it fails, the next call also returns what this one had received.
+
+        Raises ValueError if the download is closed before its end."""
         pieces: list[bytes] = []
         try:
             while (piece := next(self, None)) is not None:
@@ -184,6 +186,8 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         except BaseException:
             self._unread = b"".join([*pieces, self._unread])
             raise
+        if self._offset < self._end:
+            raise ValueError("The download was closed before its end.")
         return b"".join(pieces)
 
     def _read_info(self) -> ObjectInfo:
