@@ -3,10 +3,8 @@
 import io
 import os
 import random
-import signal
-import sys
 import threading
-import traceback
+from collections.abc import Collection
 
 import pytest
 import test_python_coordination as shared
@@ -17,6 +15,7 @@ from test_python_coordination import lose
 
 # isort: split
 import rustfs_metadata as r
+from rustfs_metadata import _node
 
 relay = shared.relay
 BODY = random.Random(1).randbytes(3 << 20)
@@ -47,6 +46,10 @@ def interrupted(server, relay, owner, bucket):
     for client in clients:
         client.close()
     assert not relay.after["DownloadObject"]
+
+
+def press_ctrl_c():
+    raise KeyboardInterrupt
 
 
 def enable_versioning(owner, bucket):
@@ -99,30 +102,49 @@ def test_a_download_that_is_closed_ends_its_iteration_but_fails_a_read(interrupt
         download.read()
 
 
-def test_a_download_resumes_after_a_keyboard_interrupt(relay, owner, bucket):
+def test_a_download_fails_for_good_after_a_keyboard_interrupt(server, owner, bucket, monkeypatch):
     owner.put_object(Bucket=bucket, Key="k", Body=BODY)
-    was_raised = threading.Event()
+    with connect(server) as client, client.download_object(bucket, "k") as download:
+        read = _node.Answers.read
+        with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):
+            patched.setattr(_node.Answers, "read", lambda *arguments: (read(*arguments), press_ctrl_c()))
+            download.read()
+        with pytest.raises(r.Unavailable, match="interrupted"):
+            download.read()
 
-    def is_receiving():
-        frames = [frame for frame, _ in traceback.walk_stack(sys._current_frames()[threading.main_thread().ident])]
-        return frames[0].f_code.co_name == "wait" and any(frame.f_code is r.Download.read.__code__ for frame in frames)
 
-    def interrupt(_):
-        wait_until(is_receiving, 60, "the client waits for the first piece")
-        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
-        was_raised.wait(60)
+def test_a_watch_skips_nothing_after_a_keyboard_interrupt(server, owner, bucket, monkeypatch):
+    def interrupt_at_a_change(_, answer):
+        return press_ctrl_c() if getattr(answer, "changes", None) else answer
 
-    relay.after["DownloadObject"] = [lambda _: None, interrupt]
-    previous = signal.signal(signal.SIGUSR1, signal.default_int_handler)
-    try:
-        with connect(relay, timeout=120, failover_timeout=60) as client, client.download_object(bucket, "k") as download:
-            with pytest.raises(KeyboardInterrupt):
-                download.read()
-            was_raised.set()
-            assert download.read() == BODY
-    finally:
-        signal.signal(signal.SIGUSR1, previous)
-    assert [name for name, _ in relay.calls].count("DownloadObject") == 2
+    with connect(server) as client, client.watch(bucket) as watch:
+        with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):
+            patched.setattr(_node._Progress, "note", interrupt_at_a_change)
+            owner.put_object(Bucket=bucket, Key="first", Body=b"")
+            next(watch)
+        owner.put_object(Bucket=bucket, Key="second", Body=b"")
+        assert next(watch).key == "first"
+
+
+def test_an_upload_that_is_interrupted_as_it_starts_replaces_nothing(server, owner, bucket, monkeypatch):
+    owner.put_object(Bucket=bucket, Key="k", Body=b"old")
+    start, calls, has_failed = _node.Node._start, [], threading.Event()
+
+    def start_and_interrupt(node, channel, method, requests, *arguments):
+        def late():
+            has_failed.wait(60)
+            yield from requests
+
+        calls.append(start(node, channel, method, late(), *arguments))
+        press_ctrl_c()
+
+    with connect(server) as client:
+        monkeypatch.setattr(_node.Node, "_start", start_and_interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            client.upload_object(bucket, "k", BODY)
+        has_failed.set()
+        wait_until(calls[0].done, 60, "the call ends")
+    assert owner.get_object(Bucket=bucket, Key="k")["Body"].read() == b"old"
 
 
 def wait_until_read(file):
@@ -149,12 +171,42 @@ def test_a_failed_upload_leaves_its_file_where_it_began(server, relay, bucket, i
         assert client.get_object(bucket, "k").data == BODY[5:]
 
 
+@pytest.mark.parametrize("is_blocked", [False, True], ids=["seeking fails", "a read is blocked"])
+def test_a_failed_upload_says_when_it_could_not_rewind(server, relay, bucket, is_blocked):
+    is_reading, has_failed = threading.Event(), threading.Event()
+
+    class File(io.BytesIO):
+        def read(self, size):
+            is_reading.set()
+            assert not is_blocked or has_failed.wait(60)
+            return super().read(size)
+
+        def seek(self, position):
+            if is_reading.is_set() and not is_blocked:
+                raise OSError("not seekable after all")
+            return super().seek(position)
+
+    relay.before["UploadObject"] = [lambda _: is_reading.wait(60)]
+    with connect(relay, keys=make_user(server, bucket, {"Action": NEWEST}), timeout=120, failover_timeout=60) as reader:
+        with pytest.raises(r.PermissionDenied, match="a retry needs a new one"):
+            reader.upload_object(bucket, "k", File(BODY))
+        has_failed.set()
+
+
 def test_an_iterable_over_a_stream_is_not_sent_again(relay, owner, bucket):
     file = io.BytesIO(BODY)
 
-    class Pieces:
+    class Pieces(Collection):
+        """Like a progress bar around a generator."""
+
         def __iter__(self):
             return iter(lambda: file.read(1 << 16), b"")
+
+        def __len__(self):
+            return len(BODY) >> 16
+
+        def __contains__(self, piece):
+            return piece in BODY
 
     relay.before["UploadObject"] = [lambda context: (wait_until_read(file), lose(context))]
     with connect(relay, timeout=120, failover_timeout=60) as client, pytest.raises(r.MetadataError, match="a retry needs a new one"):

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import io
 import math
 import os
 import threading
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import BinaryIO, Generic
 
 from google.protobuf.message import Message
@@ -19,6 +18,7 @@ from .credentials import Headers
 from .errors import MetadataError, OutcomeUnknown, Unavailable
 
 _PIECE_BYTES_MAX = 256 << 10
+_REWIND_SECONDS_MAX = 1.0
 _Request = m.UploadObjectRequest | m.UploadPartRequest
 
 
@@ -36,22 +36,32 @@ class Upload(Generic[Answer]):
         self._reading = threading.Lock()
         self._lock = threading.Lock()
         self._attempt = 0
-        self._is_touched = self._is_complete = False
+        # The first is about any attempt, and the others are about the current one.
+        self._was_read = self._is_touched = self._is_complete = False
         self._failure: Exception | None = None
 
     def run(self, nodes: Nodes, request: Message, timeout: float | None) -> Answer:
-        """A failure leaves a file where it began, so that the caller can repeat the call."""
+        """A failure puts the source back where it began, so that the caller can repeat the call, or else says that it could not."""
         try:
             return nodes.write(request, self._send, timeout, self._may_repeat)
         except BaseException as error:
             with self._lock:
                 self._attempt += 1
-            if self._can_reopen:
-                with self._reading, contextlib.suppress(Exception):
-                    self._open()
-            elif self._is_touched and isinstance(error, (Unavailable, OutcomeUnknown)):
+            if isinstance(error, MetadataError) and self._was_read and not self._rewind():
                 error.message += " (The source has been read, so a retry needs a new one.)"
             raise
+
+    def _rewind(self) -> bool:
+        # The source may be blocked in a read that never returns.
+        if not (self._can_reopen and self._reading.acquire(timeout=_REWIND_SECONDS_MAX)):
+            return False
+        try:
+            self._open()
+        except Exception:  # noqa: BLE001 (a GzipFile over a socket claims to be seekable; the upload's own error matters more)
+            return False
+        finally:
+            self._reading.release()
+        return True
 
     def _may_repeat(self) -> bool:
         return self._can_reopen or not self._is_touched
@@ -82,7 +92,8 @@ class Upload(Generic[Answer]):
         while True:
             with self._reading:
                 if not self._goes_on(attempt, is_touched=True):
-                    return
+                    # gRPC would take a return for the end of the body, and a KeyboardInterrupt may have left the call open.
+                    raise RuntimeError("This attempt to upload was given up.")
                 try:
                     pieces = self._open() if pieces is None else pieces
                     piece = next(pieces, None)
@@ -102,6 +113,7 @@ class Upload(Generic[Answer]):
         with self._lock:
             if attempt != self._attempt:
                 return False
+            self._was_read |= is_touched
             self._is_touched |= is_touched
             self._is_complete |= is_complete
             return True
@@ -118,7 +130,7 @@ def _opener(source: bytes | BinaryIO | Iterable[bytes]) -> tuple[Callable[[], It
     if read is None:
         iter(source)  # Raises TypeError if it is not iterable.
         # Any other iterable may draw from a stream, and yield only the rest of it the second time.
-        return lambda: _split(source), isinstance(source, Collection) and not isinstance(source, Iterator)
+        return lambda: _split(source), isinstance(source, Sequence)
     file: BinaryIO = source  # type: ignore[assignment]
     start = file.tell() if file.seekable() else None
 

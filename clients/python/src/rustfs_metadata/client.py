@@ -152,7 +152,8 @@ class Client:
         """As `put_object`, for bodies of any size: from a file that is open for reading bytes, or from pieces.
 
         `timeout`: limits each wait for the node, and no attempt begins after it. An upload that keeps moving takes as long as it needs.
-        Only bytes, seekable files and collections such as lists are sent more than once. After a failure, a file is back where it began."""
+        Only bytes, seekable files and sequences such as lists are sent more than once. After a `MetadataError`, a seekable file is back
+        where it began, unless the error says that a retry needs a new source."""
         target = put_request(bucket, key, b"", attributes, if_absent, if_match, if_revision, lease, modified).object
         return self._upload(target, source, timeout, math.inf)
 

@@ -147,28 +147,48 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         rest = self.info.size - request.offset
         self._end = request.offset + (min(request.length, rest) if request.length else rest)
         self._offset = request.offset
-        self._unread, self._was_replaced = b"", False
+        self._pieces: list[bytes] = []
+        self._lasting_failure = ""
 
     def __next__(self) -> bytes:
+        if data := self._take(is_all=False):
+            return data
+        raise StopIteration
+
+    def _take(self, is_all: bool) -> bytes:
+        """Pieces that arrive before a `MetadataError` are kept for the next call."""
+        try:
+            while (is_all or not self._pieces) and not self._lasting_failure and self._receive():
+                pass
+            if self._lasting_failure:
+                raise Unavailable(f"{self._lasting_failure} Start a new download.")
+            data, self._pieces = b"".join(self._pieces), []
+            return data
+        except MetadataError:
+            raise
+        except BaseException:
+            # A KeyboardInterrupt can come between any two steps, so a piece may be missing.
+            self._lasting_failure = "An earlier read was interrupted."
+            self.close()
+            raise
+
+    def _receive(self) -> bool:
+        """Returns False if there are no more pieces."""
         deadline = self._next_deadline()
         while True:
-            if self._was_replaced:
-                raise Unavailable("The object was replaced while it was read. Start a new download.")
-            if self._unread:
-                piece, self._unread = self._unread, b""
-                return piece
             try:
                 answer = self._next_answer(deadline)
                 if answer is not None:
                     self._offset += len(answer.data)
-                    return answer.data
+                    self._pieces.append(answer.data)
+                    return True
                 if self._offset < self._end and not self._is_closed:
                     raise Unavailable("The body has ended early.")
             except (Unavailable, Unauthenticated) as error:
                 if self._offset < self._end:
                     self._go_on_from_here(error, deadline)
                     continue
-            raise StopIteration
+            return False
 
     @property
     def consistency(self) -> str | None:
@@ -176,19 +196,13 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
         return self._strong_level if self._was_resumed else super().consistency
 
     def read(self) -> bytes:
-        """All that is left, at once. If it fails, the next call also returns what this one had received.
+        """All that is left, at once. After a `MetadataError`, the next call also returns what this one had received.
 
         Raises ValueError if the download is closed before its end."""
-        pieces: list[bytes] = []
-        try:
-            while (piece := next(self, None)) is not None:
-                pieces.append(piece)
-        except BaseException:
-            self._unread = b"".join([*pieces, self._unread])
-            raise
+        data = self._take(is_all=True)
         if self._offset < self._end:
             raise ValueError("The download was closed before its end.")
-        return b"".join(pieces)
+        return data
 
     def _read_info(self) -> ObjectInfo:
         answer = self._next_answer(math.inf)
@@ -208,7 +222,7 @@ class Download(_Read[bytes, m.DownloadObjectResponse]):
             is_same = (info.version_id, info.etag, info.size, info.modified) == (
                 self.info.version_id, self.info.etag, self.info.size, self.info.modified)
         if not is_same and not self._is_closed:
-            self._was_replaced = True
+            self._lasting_failure = "The object was replaced while it was read."
             self.close()
 
     def _ask_for_the_rest(self, failure: MetadataError, deadline: float) -> None:
