@@ -126,22 +126,29 @@ def test_a_watch_skips_nothing_after_a_keyboard_interrupt(server, owner, bucket,
         assert next(watch).key == "first"
 
 
-def test_an_upload_that_is_interrupted_as_it_starts_replaces_nothing(server, owner, bucket, monkeypatch):
+@pytest.mark.parametrize("is_reading", [False, True], ids=["before the first read", "while the source is blocked"])
+def test_an_upload_that_is_interrupted_as_it_starts_replaces_nothing(server, owner, bucket, monkeypatch, is_reading):
     owner.put_object(Bucket=bucket, Key="k", Body=b"old")
-    start, calls, has_failed = _node.Node._start, [], threading.Event()
+    start, calls, is_blocked, has_failed = _node.Node._start, [], threading.Event(), threading.Event()
+
+    def source():
+        yield b"a beginning"
+        is_blocked.set()
+        has_failed.wait(60)
 
     def start_and_interrupt(node, channel, method, requests, *arguments):
         def late():
             has_failed.wait(60)
             yield from requests
 
-        calls.append(start(node, channel, method, late(), *arguments))
+        calls.append(start(node, channel, method, requests if is_reading else late(), *arguments))
+        assert not is_reading or is_blocked.wait(60)
         press_ctrl_c()
 
     with connect(server) as client:
         monkeypatch.setattr(_node.Node, "_start", start_and_interrupt)
         with pytest.raises(KeyboardInterrupt):
-            client.upload_object(bucket, "k", BODY)
+            client.upload_object(bucket, "k", source())
         has_failed.set()
         wait_until(calls[0].done, 60, "the call ends")
     assert owner.get_object(Bucket=bucket, Key="k")["Body"].read() == b"old"
@@ -188,7 +195,7 @@ def test_a_failed_upload_says_when_it_could_not_rewind(server, relay, bucket, is
 
     relay.before["UploadObject"] = [lambda _: is_reading.wait(60)]
     with connect(relay, keys=make_user(server, bucket, {"Action": NEWEST}), timeout=120, failover_timeout=60) as reader:
-        with pytest.raises(r.PermissionDenied, match="a retry needs a new one"):
+        with pytest.raises(r.PermissionDenied, match="a retry needs a new source"):
             reader.upload_object(bucket, "k", File(BODY))
         has_failed.set()
 
@@ -209,7 +216,7 @@ def test_an_iterable_over_a_stream_is_not_sent_again(relay, owner, bucket):
             return piece in BODY
 
     relay.before["UploadObject"] = [lambda context: (wait_until_read(file), lose(context))]
-    with connect(relay, timeout=120, failover_timeout=60) as client, pytest.raises(r.MetadataError, match="a retry needs a new one"):
+    with connect(relay, timeout=120, failover_timeout=60) as client, pytest.raises(r.MetadataError, match="a retry needs a new source"):
         client.upload_object(bucket, "k", Pieces())
     assert owner.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
 

@@ -48,7 +48,7 @@ class Upload(Generic[Answer]):
             with self._lock:
                 self._attempt += 1
             if isinstance(error, MetadataError) and self._was_read and not self._rewind():
-                error.message += " (The source has been read, so a retry needs a new one.)"
+                error.message += " (Data has been read, so a retry needs a new source.)"
             raise
 
     def _rewind(self) -> bool:
@@ -92,8 +92,7 @@ class Upload(Generic[Answer]):
         while True:
             with self._reading:
                 if not self._goes_on(attempt, is_touched=True):
-                    # gRPC would take a return for the end of the body, and a KeyboardInterrupt may have left the call open.
-                    raise RuntimeError("This attempt to upload was given up.")
+                    break
                 try:
                     pieces = self._open() if pieces is None else pieces
                     piece = next(pieces, None)
@@ -104,9 +103,12 @@ class Upload(Generic[Answer]):
                         self._failure = error
                     raise
             if piece is None:
-                self._goes_on(attempt, is_complete=True)
-                return
+                if self._goes_on(attempt, is_complete=True):
+                    return
+                break
             yield message
+        # gRPC would take a return for the end of the body, and a KeyboardInterrupt may have left the call open.
+        raise RuntimeError("This attempt to upload was given up.")
 
     def _goes_on(self, attempt: int, *, is_touched: bool = False, is_complete: bool = False) -> bool:
         """Notes how far an attempt is, if it is the one under way."""
