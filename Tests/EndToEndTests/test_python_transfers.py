@@ -17,7 +17,7 @@ from test_python_coordination import lose
 import rustfs_metadata as r
 from rustfs_metadata import _node
 
-relay = shared.relay
+pool, relay = shared.pool, shared.relay
 BODY = random.Random(1).randbytes(3 << 20)
 NEWEST, ANY_VERSION = ["s3:GetObject"], ["s3:GetObject", "s3:GetObjectVersion"]
 
@@ -228,4 +228,14 @@ def test_a_pipe_without_data_is_not_at_its_end(server, owner, bucket):
         sink.write(b"a beginning")
         with pytest.raises(BlockingIOError):
             client.upload_object(bucket, "k", source)
+    assert owner.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
+
+
+def test_a_source_that_exits_ends_its_upload(server, owner, bucket, pool):
+    def source():
+        yield b"a beginning"
+        raise SystemExit(3)
+
+    with connect(server) as client:
+        assert pool.submit(client.upload_object, bucket, "k", source()).exception(60).code == 3
     assert owner.list_objects_v2(Bucket=bucket)["KeyCount"] == 0

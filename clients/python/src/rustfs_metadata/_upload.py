@@ -38,7 +38,7 @@ class Upload(Generic[Answer]):
         self._attempt = 0
         # The first is about any attempt, and the others are about the current one.
         self._was_read = self._is_touched = self._is_complete = False
-        self._failure: Exception | None = None
+        self._failure: BaseException | None = None
 
     def run(self, nodes: Nodes, request: Message, timeout: float | None) -> Answer:
         """A failure puts the source back where it began, so that the caller can repeat the call, or else says that it could not."""
@@ -98,10 +98,11 @@ class Upload(Generic[Answer]):
                     piece = next(pieces, None)
                     # A piece of the wrong type is the source's failure. gRPC would report it as an outage.
                     message = type(self._head)(data=piece)
-                except Exception as error:
+                except BaseException as error:
                     if self._goes_on(attempt):
                         self._failure = error
-                    raise
+                    # gRPC cancels the call only for an `Exception`. After a SystemExit, it would stay open for ever.
+                    raise RuntimeError("The source of an upload has failed.") from error
             if piece is None:
                 if self._goes_on(attempt, is_complete=True):
                     return
