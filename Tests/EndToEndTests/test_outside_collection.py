@@ -3,6 +3,7 @@
 import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 
 import pytest
 from support import backups
@@ -287,6 +288,7 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     assert "own claim" in rustfs_admin("store", "drop-claim", f"cluster-{own}", "--yes", node=heir).err
 
     other.kill()
+    outside.put(f"{lineage}/running/{0:016x}", b"")
     wait_until(lambda: ask(heir, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})[0] == 200, 60, "the claim is dropped")
     assert "abandoned" in rustfs_admin("store", "claims", node=heir).out
     assert rustfs_admin("store", "adopt", lineage, "--yes", node=heir).code == 0
@@ -297,6 +299,35 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     wait_until(lambda: "abandoned" in rustfs_admin("store", "claims", node=heir).out, 20, "the late segment is noticed")
     assert rustfs_admin("store", "adopt", lineage, "--yes", node=heir).code == 0
     wait_until(lambda: list(outside.segments()) == kept, 60, "the second sweep")
+
+
+@pytest.mark.parametrize("cause", ["stopped", "failing", "slow"])
+def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(start, outside, cause):
+    # Three hours last six seconds for the heir.
+    heir = start(engine="local", extra=stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 48}\n")
+    other = start(engine="local")
+    write(heir, outside, "kept")
+    write(other, outside, "left")
+    lineage = stores(other)["lineage"]
+    wait_until(lambda: outside.keys(f"{lineage}/horizon/"), 60, "the first round")
+
+    def drop():
+        return ask(heir, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})
+
+    def times(folder):
+        return [int(key[-16:], 16) / 1000 for key in outside.keys(f"{lineage}/{folder}")]
+
+    if cause == "stopped":
+        outside.put(f"{lineage}/horizon/conflict", b"")
+        fault = nullcontext()
+    else:
+        fault = outside.proxy.fault("denied" if cause == "failing" else "slow", "PUT", part=f"{lineage}/horizon/")
+    with fault:
+        wait_until(lambda: max(times("running/"), default=0) > max(times("horizon/0")) + 6, 60, lambda: outside.keys(lineage))
+        status, answer = drop()
+        assert status != 200 and "was running" in str(answer), answer
+        other.kill()
+    wait_until(lambda: drop()[0] == 200, 60, "the claim is dropped")
 
 
 @pytest.mark.long

@@ -65,12 +65,27 @@ package final class OutsideCollector: Sendable {
             guard rounds.next.map({ $0.lineage != state.lineage || $0.time <= now }) ?? true, engine.passedMilliseconds > 0
             else { return .notDue }
             let hour = Duration.milliseconds(hourMilliseconds)
+            // Detached, so that its requests do not count as the round's progress.
+            let duringLongRound = Task.detached { [self] in
+                while (try? await Task.sleep(for: hour)) != nil { await showRunning(in: store.name) }
+            }
             let isDone = await collect(store, state.lineage, limit: isUnlimited ? .lifted : DeletionLimit(), context)
+            duringLongRound.cancel()
+            if context.isActive, !isDone || figures[store.name]?.isStopped == true { await showRunning(in: store.name) }
             rounds.next = (state.lineage, context.clock.now + (isDone ? hour : min(hour, Self.retryDelay)))
             return .idle
         } standBy: { [self] rounds in
             standBy(&rounds, in: store.name)
         }
+    }
+
+    /// Needs no log entry and no current stamp, since either may be why rounds fail. The store logs its own failures.
+    private func showRunning(in name: String) async {
+        guard let state = try? engine.publication.view().outside, let store = try? engine.outside.store(named: name),
+            (try? await engine.outside.verifyMarker(of: store, afresh: true)) != nil
+        else { return }
+        try? await RunningKey.put(in: state.lineage, now: engine.time.now, hourMilliseconds: hourMilliseconds)
+            .run(in: store, named: name)
     }
 
     private func standBy(_ rounds: inout Rounds, in store: String) {

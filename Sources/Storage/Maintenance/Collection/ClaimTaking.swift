@@ -146,7 +146,7 @@ extension OutsideClaim {
         }
     }
 
-    /// Refuses the claim of a cluster that has collected since that time. It catches an operator's mistake, and nothing relies on it.
+    /// Refuses the claim of a cluster that was running since that time. It catches an operator's mistake, and nothing relies on it.
     package static func checkDrop(of name: String, by own: OutsideID?, activeSince: UInt64) -> OutsideSteps<Void> {
         guard let cluster = cluster(named: name) else { return .done(()) }
         guard cluster != own else {
@@ -155,7 +155,7 @@ extension OutsideClaim {
         return LineageSurvey.of(cluster).then { survey in
             // A date in the future must not block the drop for ever.
             let recent = activeSince...(activeSince + LifecycleDay.real.milliseconds)
-            guard let last = survey.rounds.last, recent.contains(last.milliseconds) else { return .done(()) }
+            guard survey.runningTimes.contains(where: recent.contains) else { return .done(()) }
             return .refused(
                 EngineError(
                     .preconditionFailed,

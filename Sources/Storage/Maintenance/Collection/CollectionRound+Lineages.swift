@@ -132,7 +132,8 @@ extension CollectionRound {
             if isInUse { return .done(()) }
             return LineageSurvey.of(other.id).then { survey in
                 StoreSteps.keys(under: StoreStamp.prefix(of: other.id)).then { stamps in
-                    StoreSteps.delete(survey.rounds.map { $0.key(in: other.id) } + survey.voucherKeys + stamps)
+                    let rounds = survey.rounds.map { $0.key(in: other.id) }
+                    return StoreSteps.delete(rounds + survey.voucherKeys + survey.runningKeys + stamps)
                 }.then { _ in leave(other) }
             }
         }

@@ -10,9 +10,14 @@ package struct LineageSurvey: Sendable {
     private(set) var rounds: [HorizonKey] = []
     private(set) var hasConflict = false
     private(set) var voucherKeys: [String] = []
+    private(set) var runningKeys: [String] = []
 
     var greatestRound: HorizonKey? { rounds.max { ($0.index, $0.round) < ($1.index, $1.round) } }
     var horizon: UInt64 { greatestRound?.index ?? 0 }
+    /// When the owner, or a clone of it, was seen running, by its own clock.
+    var runningTimes: [UInt64] {
+        rounds.suffix(1).map(\.milliseconds) + runningKeys.compactMap { RunningKey.milliseconds(of: $0, in: lineage) }
+    }
     package var hasOwner: Bool { claims.contains { $0.index == 0 } }
 
     /// Is right even if one answer is wrong. The claims are seen after the voucher keys.
@@ -96,6 +101,7 @@ package struct LineageSurvey: Sendable {
             .refused(EngineError(.preconditionFailed, "the outside store has a key that this release does not know: \(key)"))
         }
         var survey = LineageSurvey(lineage: lineage)
+        survey.runningKeys = folder(RunningKey.prefix(of: lineage))
         for key in folder(HorizonKey.prefix(of: lineage)) {
             if let round = HorizonKey(key: key, in: lineage) {
                 survey.rounds.append(round)
