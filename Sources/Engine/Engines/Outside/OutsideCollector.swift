@@ -22,9 +22,9 @@ package final class OutsideCollector: Sendable {
         /// The operator's last confirmation. A new one makes the next round due.
         var confirmed: UInt64?
         var owed: [OutsideClaim] = []
+        /// Set from when a round is due until one has put its horizon key and ended.
+        var nextRunningKey: ContinuousClock.Instant?
     }
-
-    private static let retryDelay = Duration.seconds(60)
 
     private let engine: any CoordinatedEngine
     private let logger: Logger
@@ -41,6 +41,7 @@ package final class OutsideCollector: Sendable {
 
     private var settings: OutsideSettings { engine.outside.settings }
     private var hourMilliseconds: UInt64 { max(settings.day.milliseconds / 24, 1000) }
+    private var retryDelay: Duration { min(.milliseconds(hourMilliseconds), .seconds(60)) }
 
     /// Two for each configured store.
     package var workers: [Worker] {
@@ -62,17 +63,21 @@ package final class OutsideCollector: Sendable {
             let owed = state.lineages[store: store.name].owedClaims
             if exchange(&rounds.owed, with: owed) != owed, !owed.isEmpty { rounds.next?.time = now }
             // A new lineage gets its owner's claim at once.
-            guard rounds.next.map({ $0.lineage != state.lineage || $0.time <= now }) ?? true, engine.passedMilliseconds > 0
-            else { return .notDue }
-            let hour = Duration.milliseconds(hourMilliseconds)
+            let isDue = rounds.next.map { $0.lineage != state.lineage || $0.time <= now } ?? true
+            if isDue, rounds.nextRunningKey == nil { rounds.nextRunningKey = now + retryDelay }
+            if let time = rounds.nextRunningKey, time <= now {
+                await putRunningKey(in: store.name)
+                rounds.nextRunningKey = context.clock.now + retryDelay
+            }
+            guard isDue, engine.passedMilliseconds > 0 else { return .notDue }
             // Detached, so that its requests do not count as the round's progress.
-            let duringLongRound = Task.detached { [self] in
-                while (try? await Task.sleep(for: hour)) != nil { await showRunning(in: store.name) }
+            let duringRound = Task.detached { [self] in
+                while (try? await Task.sleep(for: retryDelay)) != nil { await putRunningKey(in: store.name) }
             }
             let isDone = await collect(store, state.lineage, limit: isUnlimited ? .lifted : DeletionLimit(), context)
-            duringLongRound.cancel()
-            if context.isActive, !isDone || figures[store.name]?.isStopped == true { await showRunning(in: store.name) }
-            rounds.next = (state.lineage, context.clock.now + (isDone ? hour : min(hour, Self.retryDelay)))
+            duringRound.cancel()
+            if isDone, figures[store.name]?.isStopped == false { rounds.nextRunningKey = nil }
+            rounds.next = (state.lineage, context.clock.now + (isDone ? .milliseconds(hourMilliseconds) : retryDelay))
             return .idle
         } standBy: { [self] rounds in
             standBy(&rounds, in: store.name)
@@ -80,7 +85,7 @@ package final class OutsideCollector: Sendable {
     }
 
     /// Needs no log entry and no current stamp, since either may be why rounds fail. The store logs its own failures.
-    private func showRunning(in name: String) async {
+    private func putRunningKey(in name: String) async {
         guard let state = try? engine.publication.view().outside, let store = try? engine.outside.store(named: name),
             (try? await engine.outside.verifyMarker(of: store, afresh: true)) != nil
         else { return }

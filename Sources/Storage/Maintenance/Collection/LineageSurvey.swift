@@ -101,7 +101,7 @@ package struct LineageSurvey: Sendable {
             .refused(EngineError(.preconditionFailed, "the outside store has a key that this release does not know: \(key)"))
         }
         var survey = LineageSurvey(lineage: lineage)
-        survey.runningKeys = folder(RunningKey.prefix(of: lineage))
+        survey.runningKeys = keys.filter { RunningKey.milliseconds(of: $0, in: lineage) != nil }.sorted()
         for key in folder(HorizonKey.prefix(of: lineage)) {
             if let round = HorizonKey(key: key, in: lineage) {
                 survey.rounds.append(round)
