@@ -331,6 +331,26 @@ def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(sta
 
 
 @pytest.mark.long
+def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
+    # An hour lasts six seconds. A busy machine may delay a round by half of that.
+    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 144}\n"
+    nodes = [start(engine="local", extra=extra) for _ in range(2)]
+    for node in nodes:
+        write(node, outside, "key")
+    lineages = [stores(node)["lineage"] for node in nodes]
+    wait_until(lambda: all(outside.keys(f"{each}/horizon/0") for each in lineages), 60, "the first rounds")
+
+    def refusal():
+        status, answer = ask(nodes[0], "POST", "/claims/drop", {"name": f"cluster-{lineages[1]}"})
+        assert status != 200
+        return str(answer)
+
+    with outside.proxy.fault("full"):
+        wait_until(lambda: "cannot write to far" in refusal(), 60, refusal)
+    wait_until(lambda: "was running" in refusal(), 60, refusal)
+
+
+@pytest.mark.long
 def test_a_directory_that_was_rolled_back_deletes_nothing_until_it_has_a_new_lineage(start, outside, tmp_path):
     node = start(engine="local")
     kept, lineage = write(node, outside, "kept"), stores(node)["lineage"]

@@ -17,38 +17,6 @@ struct CollectionTests {
         #expect(cluster.bucket.keys.count { $0.hasPrefix("\(cluster.state.lineage)/horizon/") } == 2)
     }
 
-    @Test func aClusterWhoseClockIsInDoubtIsSeenRunning() throws {
-        _ = cluster.put()
-        let (lineage, now) = (cluster.state.lineage, 10 * LifecycleDay.real.milliseconds)
-        let round = CollectionRound(
-            store: "far", lineage: lineage, keepMilliseconds: 0, passed: 1, appliedByAll: .max, token: 1, now: now)
-        _ = try cluster.run(round.steps)
-        #expect(throws: (any Error).self) {
-            try cluster.run(OutsideClaim.checkDrop(of: "cluster-\(lineage)", by: nil, activeSince: now))
-        }
-        try cluster.run(OutsideClaim.checkDrop(of: "cluster-\(lineage)", by: nil, activeSince: now + 1))
-    }
-
-    @Test func aClusterWithoutRoundsIsSeenRunningUntilItsLastHourIsOld() throws {
-        _ = cluster.put()
-        let (lineage, hour) = (cluster.state.lineage, UInt64(3_600_000))
-        let (start, foreign) = (1000 * hour, "\(lineage)/running/0")
-        func check(since time: UInt64) throws {
-            try cluster.run(OutsideClaim.checkDrop(of: "cluster-\(lineage)", by: nil, activeSince: time))
-        }
-        try cluster.collect()
-        try cluster.run(.put(foreign) { .done(()) })
-        try check(since: start)
-        // The first date is from a wrong clock.
-        for now in [100 * start, start, start + hour, start + 2 * hour, start + 2 * hour + 1] {
-            try cluster.run(RunningKey.put(in: lineage, now: now, hourMilliseconds: hour))
-        }
-        #expect(throws: (any Error).self) { try check(since: start + 2 * hour) }
-        try check(since: start + 2 * hour + 1)
-        #expect(cluster.bucket.keys.count { $0.contains("/running/") } == 4 && cluster.bucket.keys.contains(foreign))
-        #expect(try cluster.run(cluster.round()).problem == nil)
-    }
-
     @Test func aRecordStaysUntilAllItsKeysAreGoneAndBlocksNoOther() throws {
         let copies = (0..<260).map { _ in cluster.put() }
         for copy in copies { cluster.release(copy) }

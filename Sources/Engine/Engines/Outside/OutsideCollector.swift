@@ -41,7 +41,8 @@ package final class OutsideCollector: Sendable {
 
     private var settings: OutsideSettings { engine.outside.settings }
     private var hourMilliseconds: UInt64 { max(settings.day.milliseconds / 24, 1000) }
-    private var retryDelay: Duration { min(.milliseconds(hourMilliseconds), .seconds(60)) }
+    private var retryMilliseconds: UInt64 { min(hourMilliseconds, 60_000) }
+    private var retryDelay: Duration { .milliseconds(retryMilliseconds) }
 
     /// Two for each configured store.
     package var workers: [Worker] {
@@ -234,11 +235,12 @@ package final class OutsideCollector: Sendable {
     /// A store that fails does not keep the claim in the others, but the call then throws, and can be repeated.
     /// - Returns: false if no store has such a claim.
     package func dropClaim(_ name: String) async throws(EngineError) -> Bool {
-        let (own, now) = (try await engine.view(.linearizable).outside?.lineage, engine.time.now)
-        let check = OutsideClaim.checkDrop(of: name, by: own, activeSince: now - min(now, 3 * hourMilliseconds))
+        let check = DropCheck(
+            of: name, by: try await engine.view(.linearizable).outside?.lineage, now: engine.time.now,
+            hourMilliseconds: hourMilliseconds, retryMilliseconds: retryMilliseconds)
         // A store that cannot be asked may be the only one to show that the cluster is running.
         if OutsideClaim.cluster(named: name) != nil {
-            for store in settings.stores { try await perform(check, in: store.name) }
+            for store in settings.stores { try await perform(check.steps(in: store.name), in: store.name) }
         }
         var (count, failures) = (0, [String]())
         for store in settings.stores.map(\.name) {

@@ -145,22 +145,4 @@ extension OutsideClaim {
             return StoreSteps.delete(claims.flatMap(\.keys)).then { _ in .done(claims.count) }
         }
     }
-
-    /// Refuses the claim of a cluster that was running since that time. It catches an operator's mistake, and nothing relies on it.
-    package static func checkDrop(of name: String, by own: OutsideID?, activeSince: UInt64) -> OutsideSteps<Void> {
-        guard let cluster = cluster(named: name) else { return .done(()) }
-        guard cluster != own else {
-            return .refused(EngineError(.preconditionFailed, "the claim \(name) is this cluster's own claim"))
-        }
-        return LineageSurvey.of(cluster).then { survey in
-            // A date in the future must not block the drop for ever.
-            let recent = activeSince...(activeSince + LifecycleDay.real.milliseconds)
-            guard survey.runningTimes.contains(where: recent.contains) else { return .done(()) }
-            return .refused(
-                EngineError(
-                    .preconditionFailed,
-                    "the claim \(name) belongs to a cluster that was running within the last three hours; stop it for good, and try again later"
-                ))
-        }
-    }
 }
