@@ -22,7 +22,7 @@ package final class OutsideCollector: Sendable {
         /// The operator's last confirmation. A new one makes the next round due.
         var confirmed: UInt64?
         var owed: [OutsideClaim] = []
-        /// Set from when a round is due until one has put its horizon key and ended.
+        /// Set from when a round is due until one has put its horizon key and ended quickly.
         var nextRunningKey: ContinuousClock.Instant?
     }
 
@@ -77,7 +77,12 @@ package final class OutsideCollector: Sendable {
             }
             let isDone = await collect(store, state.lineage, limit: isUnlimited ? .lifted : DeletionLimit(), context)
             duringRound.cancel()
-            if isDone, figures[store.name]?.isStopped == false { rounds.nextRunningKey = nil }
+            // Only then is a recent horizon key certain. In a full store, a round that needs confirmation ends without one.
+            if isDone, context.clock.now < now + retryDelay, let last = figures[store.name], !last.isStopped,
+                last.unconfirmedCount == 0
+            {
+                rounds.nextRunningKey = nil
+            }
             rounds.next = (state.lineage, context.clock.now + (isDone ? .milliseconds(hourMilliseconds) : retryDelay))
             return .idle
         } standBy: { [self] rounds in

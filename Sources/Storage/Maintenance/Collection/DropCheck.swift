@@ -35,8 +35,8 @@ package struct DropCheck: Sendable {
             let times = survey.rounds.map(\.milliseconds).filter { $0 <= now - min(now, 3 * retry) }
             guard let last = times.max(), last < time else { return .done(()) }
             return refusal(
-                "may belong to a running cluster that cannot write to \(store), because this cluster's deletion rounds have not "
-                    + "been working there either; fix what `rustfs-admin store list` reports, and try again five minutes later")
+                "may belong to a running cluster that cannot write to \(store), where this cluster has had no recent round either; "
+                    + "fix anything that `rustfs-admin store list` reports, and try again five minutes after the next round")
         }
     }
 
