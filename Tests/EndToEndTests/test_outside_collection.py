@@ -338,7 +338,7 @@ def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
     for node in nodes:
         write(node, outside, "key")
     lineages = [stores(node)["lineage"] for node in nodes]
-    wait_until(lambda: all(outside.keys(f"{each}/horizon/0") for each in lineages), 60, "the first rounds")
+    wait_until(lambda: all(len(outside.keys(f"{each}/horizon/0")) > 1 for each in lineages), 60, "two rounds")
 
     def refusal():
         status, answer = ask(nodes[0], "POST", "/claims/drop", {"name": f"cluster-{lineages[1]}"})
@@ -347,7 +347,9 @@ def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
 
     with outside.proxy.fault("full"):
         wait_until(lambda: "cannot write to far" in refusal(), 60, refusal)
-    wait_until(lambda: "was running" in refusal(), 60, refusal)
+        before = set(outside.keys(f"{lineages[1]}/horizon/0"))
+    wait_until(lambda: set(outside.keys(f"{lineages[1]}/horizon/0")) - before, 60, "another round")
+    assert "was running" in refusal()
 
 
 @pytest.mark.long
