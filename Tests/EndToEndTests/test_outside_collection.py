@@ -330,26 +330,22 @@ def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(sta
     wait_until(lambda: drop()[0] == 200, 60, "the claim is dropped")
 
 
-@pytest.mark.long
 def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
-    # An hour lasts six seconds. A busy machine may delay a round by half of that.
-    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 144}\n"
-    nodes = [start(engine="local", extra=extra) for _ in range(2)]
+    nodes = [start(engine="local") for _ in range(2)]
     for node in nodes:
         write(node, outside, "key")
-    lineages = [stores(node)["lineage"] for node in nodes]
-    wait_until(lambda: all(len(outside.keys(f"{each}/horizon/0")) > 1 for each in lineages), 60, "two rounds")
+    claim = "cluster-" + stores(nodes[1])["lineage"]
+    wait_until(lambda: outside.keys(claim), 60, "the owner's claim")
 
     def refusal():
-        status, answer = ask(nodes[0], "POST", "/claims/drop", {"name": f"cluster-{lineages[1]}"})
+        status, answer = ask(nodes[0], "POST", "/claims/drop", {"name": claim})
         assert status != 200
         return str(answer)
 
     with outside.proxy.fault("full"):
-        wait_until(lambda: "cannot write to far" in refusal(), 60, refusal)
-        before = set(outside.keys(f"{lineages[1]}/horizon/0"))
-    wait_until(lambda: set(outside.keys(f"{lineages[1]}/horizon/0")) - before, 60, "another round")
-    assert "was running" in refusal()
+        wait_until(lambda: "a full store hides a running cluster" in refusal(), 60, refusal)
+        nodes[1].kill()
+    wait_until(lambda: ask(nodes[0], "POST", "/claims/drop", {"name": claim})[0] == 200, 60, "the claim is dropped")
 
 
 @pytest.mark.long

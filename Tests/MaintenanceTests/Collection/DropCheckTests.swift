@@ -7,7 +7,11 @@ struct DropCheckTests {
     let (minute, hour, start) = (UInt64(60_000), UInt64(3_600_000), UInt64(3_600_000_000))
     let other = OutsideID(high: 7, low: 7)
 
-    init() { _ = cluster.put() }
+    init() throws {
+        _ = cluster.put()
+        let claim = "\(other)/claims/\(String(repeating: "0", count: 16))-\(other)-cluster-\(other).asked"
+        try cluster.run(.put(claim) { .done(()) })
+    }
 
     /// The round's clock is in doubt, so `passed` stays behind.
     func round(at now: UInt64) throws {
@@ -47,8 +51,8 @@ struct DropCheckTests {
         try round(at: start + 3 * hour)
     }
 
-    @Test func silenceCountsOnlyOnceTheStoreHasTakenWritesForAWhile() throws {
-        try putRunningKey(in: other, at: start)
+    @Test(arguments: [true, false]) func silenceCountsOnlyOnceTheStoreHasTakenWritesForAWhile(wasSeen: Bool) throws {
+        if wasSeen { try putRunningKey(in: other, at: start) }
         try round(at: start + hour)
         // The store has been full since then.
         let recovery = start + 9 * hour
@@ -57,11 +61,13 @@ struct DropCheckTests {
         try round(at: recovery)
         #expect(!mayDrop(other, at: recovery + 2 * minute))
         #expect(mayDrop(other, at: recovery + 3 * minute))
+        #expect(mayDrop(other, at: recovery + 93 * minute) && !mayDrop(other, at: recovery + 94 * minute))
+        #expect(!cluster.bucket.keys.contains { $0.hasPrefix("check/") })
     }
 
-    @Test func aClusterThatWentSilentBeforeTheStoreFilledUpCanBeDropped() throws {
-        try putRunningKey(in: other, at: start)
-        try round(at: start + 2 * hour)
+    @Test func aStoreWithoutTheClaimNeedNotBeWritable() throws {
+        try round(at: start)
+        #expect(try cluster.run(OutsideClaim.drop("cluster-\(other)")) == 1)
         #expect(mayDrop(other, at: start + 9 * hour))
     }
 

@@ -245,7 +245,12 @@ package final class OutsideCollector: Sendable {
             hourMilliseconds: hourMilliseconds, retryMilliseconds: retryMilliseconds)
         // A store that cannot be asked may be the only one to show that the cluster is running.
         if OutsideClaim.cluster(named: name) != nil {
-            for store in settings.stores { try await perform(check.steps(in: store.name), in: store.name) }
+            do throws(EngineError) {
+                for store in settings.stores { try await perform(check.steps(in: store.name), in: store.name) }
+            } catch {
+                guard error.code == .outsideStoreFull else { throw error }
+                throw EngineError(error.code, "\(error.detail); add space first, because a full store hides a running cluster")
+            }
         }
         var (count, failures) = (0, [String]())
         for store in settings.stores.map(\.name) {

@@ -2,6 +2,9 @@ package import MetadataState
 
 /// Refuses to drop the claim of a cluster that may still be running. It catches an operator's mistake, and nothing relies on it.
 package struct DropCheck: Sendable {
+    /// Nothing reads this key, and a round removes it if it is left behind.
+    private static let trialKey = "check/space"
+
     private let name: String
     private let own: OutsideID?
     private let now: UInt64
@@ -19,24 +22,28 @@ package struct DropCheck: Sendable {
         return LineageSurvey.of(cluster).then { survey in
             let since = now - min(now, 3 * hour)
             // A date in the future must not block the drop for ever.
-            let times = survey.runningTimes.filter { $0 <= since + LifecycleDay.real.milliseconds }
-            guard let last = times.max() else { return .done(()) }
-            guard last >= since else { return requireOwnRound(after: last + hour + hour / 2, in: store) }
-            return refusal(
-                "belongs to a cluster that was running within the last three hours; stop it for good, and try again later")
+            if survey.runningTimes.contains(where: (since...since + LifecycleDay.real.milliseconds).contains) {
+                return refusal(
+                    "belongs to a cluster that was running within the last three hours; stop it for good, and try again later")
+            }
+            return LineageSurvey.all.then { surveys in
+                guard surveys.flatMap(\.claims).contains(where: { $0.name == name }) else { return .done(()) }
+                return requireWritable(store, ownRounds: surveys.first { $0.lineage == own }?.rounds ?? [])
+            }
         }
     }
 
-    /// The other cluster's silence means nothing if the store has been full or down since its next key was due.
-    private func requireOwnRound(after time: UInt64, in store: String) -> OutsideSteps<Void> {
-        guard let own else { return .done(()) }
-        return LineageSurvey.of(own).then { survey in
-            // If the store has only just come back, the other cluster has yet to notice.
-            let times = survey.rounds.map(\.milliseconds).filter { $0 <= now - min(now, 3 * retry) }
-            guard let last = times.max(), last < time else { return .done(()) }
+    /// The other cluster's silence means nothing if the store is full or down, or was until a moment ago.
+    private func requireWritable(_ store: String, ownRounds: [HorizonKey]) -> OutsideSteps<Void> {
+        StoreSteps.put(Self.trialKey).then { _ in StoreSteps.tryToDelete([Self.trialKey], check: .done(())) }.then { _ in
+            // The other cluster may not have retried since then.
+            let settled = now - min(now, 3 * retry)
+            guard let last = ownRounds.map(\.milliseconds).filter({ $0 <= settled }).max(), settled - last > hour + hour / 2
+            else { return .done(()) }
             return refusal(
-                "may belong to a running cluster that cannot write to \(store), where this cluster has had no recent round either; "
-                    + "fix anything that `rustfs-admin store list` reports, and try again five minutes after the next round")
+                "cannot be dropped yet: this cluster's deletion rounds in \(store) have paused, and an outage there would hide a "
+                    + "running cluster; fix anything that the leader's `store list` reports, and try five minutes after the next round"
+            )
         }
     }
 
