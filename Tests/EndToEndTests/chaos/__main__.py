@@ -215,7 +215,7 @@ class Run:
             self.problem(f"the leader hardly changed: terms {sorted(self.leaders)}")
         if counts["wipe"] and not any("wrongIncarnation" in node.log() or "Rejected a peer" in node.log() for node in self.members):
             self.problem("nobody refused the wiped disk")
-        if counts["far-behind"] and not any("Installed a snapshot" in node.log() for node in self.members):
+        if counts["far-behind"] and not any("Installed a snapshot" in node.log() for node in self.cluster.nodes):
             self.problem("no node that was far behind has got a snapshot")
         if sum(count for (_, outcome), count in self.history.counts.items() if outcome == "done") < 10 * self.options.minutes:
             self.problem("hardly any write succeeded")
