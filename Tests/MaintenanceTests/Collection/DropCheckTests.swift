@@ -4,7 +4,9 @@ import Testing
 
 struct DropCheckTests {
     let cluster = CollectingCluster()
-    let (minute, hour, start) = (UInt64(60_000), UInt64(3_600_000), UInt64(3_600_000_000))
+    let minute: UInt64 = 60_000
+    let hour: UInt64 = 3_600_000
+    let start: UInt64 = 3_600_000_000
     let other = OutsideID(high: 7, low: 7)
 
     init() throws {
