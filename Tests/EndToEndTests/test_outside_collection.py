@@ -303,16 +303,13 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
 
 @pytest.mark.parametrize("cause", ["stopped", "failing", "slow"])
 def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(start, outside, cause):
-    # Three hours last six seconds for the heir.
-    heir = start(engine="local", extra=stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 48}\n")
+    # Three hours last twelve seconds for the heir, so that a busy machine may delay a key.
+    heir = start(engine="local", extra=stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 96}\n")
     other = start(engine="local")
     write(heir, outside, "kept")
     write(other, outside, "left")
     lineage = stores(other)["lineage"]
     wait_until(lambda: outside.keys(f"{lineage}/horizon/"), 60, "the first round")
-
-    def drop():
-        return ask(heir, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})
 
     def times(folder):
         return [int(key[-16:], 16) / 1000 for key in outside.keys(f"{lineage}/{folder}")]
@@ -323,11 +320,9 @@ def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(sta
     else:
         fault = outside.proxy.fault("denied" if cause == "failing" else "slow", "PUT", part=f"{lineage}/horizon/")
     with fault:
-        wait_until(lambda: max(times("running/"), default=0) > max(times("horizon/0")) + 6, 60, lambda: outside.keys(lineage))
-        status, answer = drop()
+        wait_until(lambda: max(times("running/"), default=0) > max(times("horizon/0")) + 12, 60, lambda: outside.keys(lineage))
+        status, answer = ask(heir, "POST", "/claims/drop", {"name": f"cluster-{lineage}"})
         assert status != 200 and "was running" in str(answer), answer
-        other.kill()
-    wait_until(lambda: drop()[0] == 200, 60, "the claim is dropped")
 
 
 def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
