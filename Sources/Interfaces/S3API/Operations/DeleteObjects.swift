@@ -206,10 +206,11 @@ extension XMLWriter {
         close("Deleted")
     }
 
+    /// Names that are far too long are cut, because their escapes could make a response of 42 MiB. They stay too long to be valid.
     fileprivate mutating func deletionError(_ item: DeletionList.Item, _ error: S3Error) {
         open("Error")
-        element("Key", item.key)
-        if let versionID = item.versionID { element("VersionId", versionID) }
+        element("Key", String(decoding: item.key.utf8.prefix(2 * ObjectKey.byteCountMax), as: UTF8.self))
+        if let versionID = item.versionID { element("VersionId", String(decoding: versionID.utf8.prefix(128), as: UTF8.self)) }
         element("Code", error.code)
         element("Message", error.message)
         close("Error")

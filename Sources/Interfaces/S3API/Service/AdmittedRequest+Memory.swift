@@ -7,6 +7,12 @@ extension AdmittedRequest {
     static var documentByteCountMax: Int { 7 << 20 }
     /// A key has at most 1,024 bytes; its escapes and what is told of it are more.
     private static var listedKeyByteCount: Int { 4 << 10 }
+    /// An object's attributes have up to 32 KiB. They are escaped first, and then copied into the page.
+    private static var describedKeyByteCount: Int { 256 << 10 }
+    /// A page of metadata ends after 1 MiB.
+    private static var describedPageByteCount: Int { 12 << 20 }
+    /// XML's escapes make a text up to six times as long, and it is in memory as bytes and decoded too.
+    private static var escapingFactor: Int { 8 }
 
     /// What the decoded request and its response take in memory at once. A listing's size is known when it is written: of many that
     /// are asked for together, all would be there before the first is counted.
@@ -18,14 +24,19 @@ extension AdmittedRequest {
             let asked = request.query.string(request.operation == .listMultipartUploads ? "max-uploads" : "max-keys").flatMap {
                 Int($0)
             }
-            return Self.listedKeyByteCount * min(max(asked ?? .max, 1), ListingParameters.keyCountMax)
+            let count = min(max(asked ?? .max, 1), ListingParameters.keyCountMax)
+            guard (try? request.listsMetadata()) == true else { return Self.listedKeyByteCount * count }
+            return min(Self.describedKeyByteCount * count, Self.describedPageByteCount)
         // Up to 10,000 buckets, or the record of 10,000 parts.
         case .listBuckets, .getObjectAttributes: return 3 << 20
-        // Up to 1,000 parts or rules.
-        case .listParts, .getBucketLifecycle: return 512 << 10
-        default:
-            guard request.operation.row.body == .document else { return BucketDocuments.byteCountMax }
-            return 2 * min(Int(clamping: plan.declaredByteCount ?? .max), Self.documentByteCountMax)
+        // Up to 1,000 parts.
+        case .listParts: return 512 << 10
+        case .getBucketLifecycle: return Self.escapingFactor * BucketDocumentKind.lifecycle.byteCountMax
+        // The response repeats the keys, but only the beginning of those that are far too long.
+        case .deleteObjects: return min(Self.escapingFactor * documentByteCount, 2 * Self.documentByteCountMax)
+        default: return request.operation.row.body == .document ? 2 * documentByteCount : BucketDocuments.byteCountMax
         }
     }
+
+    private var documentByteCount: Int { min(Int(clamping: plan.declaredByteCount ?? .max), Self.documentByteCountMax) }
 }

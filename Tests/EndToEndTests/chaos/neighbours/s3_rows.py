@@ -156,6 +156,7 @@ def resource_tags(t: Noisy, method: str) -> Load:
 @row("s3:ListObjects", heavy=True, bucket=stock.long_keys, target="")
 @row("s3:ListObjectsV2", heavy=True, bucket=stock.long_keys, target="?list-type=2&fetch-owner=true")
 @row("s3:ListObjectsV2+metadata", heavy=True, bucket=stock.long_keys, target="?list-type=2&metadata=true")
+@row("s3:ListObjectsV2+attributes", heavy=True, bucket=stock.long_attributes, target="?list-type=2&max-keys=150&metadata=true")
 @row("s3:ListObjectsV2+markers", bucket=stock.markers, target="?list-type=2&delimiter=/")
 @row("s3:ListObjectVersions", heavy=True, bucket=stock.long_keys, target="?versions")
 @row("s3:ListMultipartUploads", heavy=True, bucket=stock.long_keys, target="?uploads")
@@ -222,6 +223,13 @@ def delete(t: Noisy) -> Load:
 def delete_keys(t: Noisy) -> Load:
     text = xml("Delete", *(xml("Object/Key", key(number).replace('"', "&quot;")) for number in range(1000)))
     return stock.user(t).s3("POST", f"/{stock.new_bucket(t, 'versions', versioned=True)}?delete", text.encode())
+
+
+@row("s3:DeleteObjects+escapes", heavy=True, length=1024)
+@row("s3:DeleteObjects+invalid", heavy=True, length=7200)
+def delete_unescaped_keys(t: Noisy, length: int) -> Load:
+    text = xml("Delete", *(xml("Object/Key", key(number).ljust(length, '"')) for number in range(1000)))
+    return t.s3("POST", f"/{t.bucket}?delete", text.encode())
 
 
 @row("s3:DeleteObjects+parts")

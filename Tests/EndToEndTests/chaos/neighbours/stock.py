@@ -79,6 +79,14 @@ def long_keys(t: Tenant) -> str:
 
 
 @functools.cache
+def long_attributes(t: Tenant) -> str:
+    """A bucket whose first 150 objects fill a page with metadata that is six times as long in XML."""
+    bucket = new_bucket(t, "attributes")
+    t.send_all(t.s3("PUT", f"/{bucket}/{number}", headers={"content-disposition": '"' * 7000}) for number in range(150))
+    return bucket
+
+
+@functools.cache
 def markers(t: Tenant) -> str:
     """A bucket whose listing has to skip 30,000 delete markers."""
     bucket = new_bucket(t, "markers", versioned=True)

@@ -1,0 +1,85 @@
+"""A request reserves memory for its response beforehand. If it reserved much less, many at once could exhaust a node."""
+
+import base64
+import contextlib
+import hashlib
+import socket
+from xml.etree import ElementTree
+
+import pytest
+from support.cluster import wait_until
+from support.light import LightClient
+from test_account_shares import pools
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def client(own_server):
+    with contextlib.closing(LightClient(own_server.start().address[1])) as client:
+        assert client.request("PUT", "/reserved").status == 200
+        yield client
+
+
+def digest(body):
+    return {"content-md5": base64.b64encode(hashlib.md5(body).digest()).decode()}
+
+
+def quotes(number, length):
+    """Six times as long in a response."""
+    return f"{number:04}".ljust(length, '"')
+
+
+def deletion(objects):
+    return f"<Delete>{''.join(f'<Object>{each}</Object>' for each in objects)}</Delete>".encode()
+
+
+def assert_reserves_its_response(server, client, method, query, byte_count_min, body=b""):
+    reply = client.request(method, "/reserved", query, body, digest(body))
+    assert reply.status == 200 and len(reply.body) > byte_count_min
+    wait_until(lambda: pools(server)["buffers"] == 0, 30, "nothing is held")
+
+    # The same request again stays in progress: it waits for its body, or for a state that never comes.
+    fields = {"host": f"{client.host}:{client.port}", "content-length": str(len(body))}
+    fields.update(digest(body) if body else {"x-rustfs-min-index": str(1 << 40)})
+    client.sign(method, "/reserved", query, body, fields)
+    head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+    with socket.create_connection(server.address) as connection:
+        connection.sendall(f"{method} /reserved?{query} HTTP/1.1\r\n{head}\r\n".encode() + body[:-1])
+        wait_until(lambda: pools(server)["buffers"] > len(reply.body), 8, f"{len(reply.body)} bytes are reserved")
+
+
+def test_lifecycle_rules(own_server, client):
+    action = "<Status>Enabled</Status><Expiration><Days>1</Days></Expiration>"
+    rules = "".join(f"<Rule><ID>{quotes(n, 255)}</ID><Prefix>{quotes(n, 1024)}</Prefix>{action}</Rule>" for n in range(1000))
+    body = f"<LifecycleConfiguration>{rules}</LifecycleConfiguration>".encode()
+    assert client.request("PUT", "/reserved", "lifecycle=", body, digest(body)).status == 200
+    assert_reserves_its_response(own_server, client, "GET", "lifecycle=", 7 * MIB)
+
+
+@pytest.mark.parametrize("query", ["list-type=2&max-keys=150&metadata=true", "metadata=true&versions="])
+def test_listed_metadata(own_server, client, query):
+    for number in range(150):
+        assert client.request("PUT", f"/reserved/{number}", headers={"content-disposition": quotes(number, 7000)}).status == 200
+    assert_reserves_its_response(own_server, client, "GET", query, 5 * MIB)
+
+
+@pytest.mark.parametrize("key_length, version_length", [(1024, 0), (7200, 0), (3600, 3600)])
+def test_deleted_keys(own_server, client, key_length, version_length):
+    version = '"' * version_length
+    body = deletion(f"<Key>{quotes(n, key_length)}</Key><VersionId>{version}</VersionId>" for n in range(1000))
+    assert_reserves_its_response(own_server, client, "POST", "delete=", 5 * MIB, body)
+
+
+def test_names_that_are_too_long_fail_alone(client):
+    assert client.request("PUT", "/reserved/valid").status == 200
+    objects = [f"<Key>{key}</Key>" for key in ("k" * 2048, "€" * 1000, "valid")]
+    body = deletion([*objects, f"<Key>other</Key><VersionId>{'v' * 200}</VersionId>"])
+    result = ElementTree.fromstring(client.request("POST", "/reserved", "delete=", body, digest(body)).body)
+    assert [[each.findtext(f"{{*}}{name}") for name in ("Key", "VersionId", "Code")] for each in result] == [
+        ["k" * 2048, None, "KeyTooLongError"],
+        ["€" * 682 + "\ufffd", None, "KeyTooLongError"],
+        ["valid", None, None],
+        ["other", "v" * 128, "NoSuchVersion"],
+    ]
+    assert client.request("HEAD", "/reserved/valid").status == 404
