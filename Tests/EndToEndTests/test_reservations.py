@@ -3,12 +3,15 @@
 import base64
 import contextlib
 import hashlib
+import json
 import socket
 from xml.etree import ElementTree
 
+import boto3
 import pytest
 from support.cluster import wait_until
 from support.light import LightClient
+from support.server import USERS
 from test_account_shares import pools
 
 MIB = 1 << 20
@@ -19,6 +22,23 @@ def client(own_server):
     with contextlib.closing(LightClient(own_server.start().address[1])) as client:
         assert client.request("PUT", "/reserved").status == 200
         yield client
+
+
+@pytest.fixture
+def iam(client):
+    key, secret = USERS["root"]
+    endpoint = f"http://127.0.0.1:{client.port}"
+    return boto3.client("iam", "us-east-1", endpoint_url=endpoint, aws_access_key_id=key, aws_secret_access_key=secret)
+
+
+def policy(**fields):
+    return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **fields}]})
+
+
+def items_of_small_pages(iam, action, name, **arguments):
+    pages = list(iam.get_paginator(action).paginate(PaginationConfig={"PageSize": 1000}, **arguments))
+    assert max(int(page["ResponseMetadata"]["HTTPHeaders"]["content-length"]) for page in pages) < MIB
+    return [item for page in pages for item in page[name]]
 
 
 def digest(body):
@@ -83,3 +103,20 @@ def test_names_that_are_too_long_fail_alone(client):
         ["other", "v" * 128, "NoSuchVersion"],
     ]
     assert client.request("HEAD", "/reserved/valid").status == 404
+
+
+def test_simulations_end_a_page_by_its_size(iam):
+    key, resources = "aws:PrincipalTag/" + "k" * 9000, [f"arn:aws:s3:::{number}" for number in range(200)]
+    policies = [policy(Action="s3:*", Resource="*", Condition={"Null": {key: "false"}})]
+    results = items_of_small_pages(
+        iam, "simulate_custom_policy", "EvaluationResults", PolicyInputList=policies, ActionNames=["s3:ListBucket"], ResourceArns=resources
+    )
+    assert [(each["EvalResourceName"], each["MissingContextValues"]) for each in results] == [(each, [key]) for each in resources]
+
+
+def test_roles_end_a_page_by_their_size(iam):
+    trust = policy(Action="sts:AssumeRole", Principal={"AWS": "*"}, Condition={"StringEquals": {"sts:ExternalId": "/" * 9000}})
+    names = [f"r{number:02}" for number in range(50)]
+    for name in names:
+        iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)
+    assert [role["RoleName"] for role in items_of_small_pages(iam, "list_roles", "Roles")] == names

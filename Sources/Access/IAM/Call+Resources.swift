@@ -85,7 +85,8 @@ extension Call {
     }
 
     func list(_ kind: IAMResource.Kind, _ pathPrefix: String) throws(IAMError) -> IAMOutcome {
-        let page = try page(try directory.names(kind, account: account)) { id throws(IAMError) in
+        let names = try directory.names(kind, account: account)
+        let page = try page(names, byteCount: \IAMValue.textByteCount) { id throws(IAMError) -> IAMValue? in
             let resource = try directory.known(try directory.resource(kind, id: id, account: account))
             return resource.path.hasPrefix(pathPrefix) ? resource.answer(isListed: true) : nil
         }

@@ -59,7 +59,8 @@ extension Call {
             }
         }
         let work = (policies.identity.count + 2) * Self.documentByteCountMax * (byteCount + 1)
-        let page = try page(items, countMax: max(1, Self.simulationWorkMax / work)) { request -> IAMValue? in
+        let countMax = max(1, Self.simulationWorkMax / work)
+        let page = try page(items, countMax: countMax, byteCount: \IAMValue.textByteCount) { request -> IAMValue? in
             var missing: Set<String> = []
             let decision = policies.decide(request) { key in
                 let value = context.value(of: key)

@@ -24,6 +24,16 @@ extension IAMValue: ExpressibleByDictionaryLiteral {
 }
 
 extension IAMValue {
+    /// Of all texts in it.
+    var textByteCount: Int {
+        switch self {
+        case .text(let text): text.utf8.count
+        case .number, .flag, .time: 0
+        case .list(let values): values.reduce(0) { $0 + $1.textByteCount }
+        case .fields(let fields), .map(let fields): fields.reduce(0) { $0 + $1.value.textByteCount }
+        }
+    }
+
     /// The text of a field of a field; nil: there is none.
     package func text(_ outer: String, _ inner: String) -> String? {
         guard case .fields(let fields) = self, case .fields(let more)? = fields.first(where: { $0.name == outer })?.value,

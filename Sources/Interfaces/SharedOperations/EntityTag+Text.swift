@@ -69,15 +69,29 @@ extension ETagMatch {
     /// - Parameter weak: whether a weak tag (`W/"…"`) compares by its value, as in `If-None-Match`; with the strong
     ///   comparison of `If-Match` it never matches.
     package static func list(_ values: [String], weak: Bool) -> [ETagMatch] {
-        values.flatMap { $0.split(separator: ",") }.compactMap { item -> ETagMatch? in
-            var item = item.trimmed
-            if item.isEmpty { return nil }
-            if item == "*" { return .any }
-            if item.hasPrefix("W/") {
-                guard weak else { return .foreign }
-                item = item.dropFirst(2)
+        var matches: [ETagMatch] = []
+        var (hasAny, hasForeign) = (false, false)
+        for value in values {
+            var rest = value[...]
+            while !rest.isEmpty {
+                let item = rest.prefix { $0 != "," }
+                rest = rest[item.endIndex...].dropFirst()
+                guard let match = ETagMatch(item: item.trimmed, weak: weak) else { continue }
+                // These take two bytes to write and forty to keep, and repeating them changes nothing.
+                if match == .any, exchange(&hasAny, with: true) { continue }
+                if match == .foreign, exchange(&hasForeign, with: true) { continue }
+                matches.append(match)
             }
-            return ETagMatch(text: item)
+        }
+        return matches
+    }
+
+    private init?(item: Substring, weak: Bool) {
+        if item.isEmpty { return nil }
+        if item.hasPrefix("W/") {
+            self = weak ? ETagMatch(text: item.dropFirst(2)) : .foreign
+        } else {
+            self = item == "*" ? .any : ETagMatch(text: item)
         }
     }
 

@@ -148,6 +148,7 @@ struct ParsingTests {
         #expect(ETagMatch.list(["W/" + quoted], weak: false) == [.foreign])
         #expect(ETagMatch.list(["W/" + quoted], weak: true) == [.tag(tag)])
         #expect(ETagMatch.list(["\"x\", \(quoted) ,", "*"], weak: false) == [.foreign, .tag(tag), .any])
+        #expect(ETagMatch.list(["a,b,*,,W/c", "*,d,\(quoted)"], weak: false) == [.foreign, .any, .tag(tag)])
     }
 
     @Test("A token of a past state goes on in no other one, however its time is written")

@@ -182,6 +182,28 @@ add(
     "iam:SimulatePrincipalPolicy",
     lambda t: with_directory(t.stock).iam("SimulatePrincipalPolicy", **SIMULATION, PolicySourceArn=arn(t.stock, "User")),
 )
+
+
+def with_long_key(number: int) -> str:
+    """Each result of a simulation names this policy's condition key as missing."""
+    condition = {"Null": {f"aws:PrincipalTag/{number}".ljust(9000, "k"): "false"}}
+    return document({"Effect": "Allow", "Action": "s3:*", "Resource": "*", "Condition": condition})
+
+
+MISSING_KEYS = {
+    **SIMULATION,
+    **members("ResourceArns", ["*"] * 10),
+    **members("PolicyInputList", [with_long_key(number) for number in range(5)]),
+}
+add("iam:SimulateCustomPolicy+missing", lambda t: t.iam("SimulateCustomPolicy", **MISSING_KEYS), heavy=True)
+
+
+@row("iam:ListRoles+full", heavy=True)
+def list_full_page_of_roles(t: Noisy) -> Load:
+    t.send_all(t.iam("CreateRole", RoleName=f"e{number}", AssumeRolePolicyDocument=trust(t)) for number in range(1000))
+    return t.iam("ListRoles", MaxItems=1000)
+
+
 add("iam:GetFederationToken", lambda t: t.iam("GetFederationToken", Name="n" * 32, Policy=policy(2048), **iam_tags(5)))
 
 

@@ -232,6 +232,11 @@ def delete_unescaped_keys(t: Noisy, length: int) -> Load:
     return t.s3("POST", f"/{t.bucket}?delete", text.encode())
 
 
+@row("s3:DeleteObjects+etags", heavy=True)
+def delete_if_any_matches(t: Noisy) -> Load:
+    return t.s3("POST", f"/{t.bucket}?delete", xml("Delete/Object", leaves(Key="k", ETag="a," * 3_500_000)).encode())
+
+
 @row("s3:DeleteObjects+parts")
 def delete_versions(noisy: Noisy) -> Load:
     t = noisy.stock
