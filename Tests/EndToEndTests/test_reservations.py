@@ -120,3 +120,13 @@ def test_roles_end_a_page_by_their_size(iam):
     for name in names:
         iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)
     assert [role["RoleName"] for role in items_of_small_pages(iam, "list_roles", "Roles")] == names
+
+
+def test_parameters_are_counted(client):
+    assert client.request("GET", "/reserved", "&".join(["a="] * 2048)).status == 200
+    form = {"content-type": "application/x-www-form-urlencoded"}
+    for reply in (
+        client.request("GET", "/reserved", "&".join(["a="] * 2049)),
+        client.request("POST", "/", body=b"Action=GetUser" + b"&a" * 2048, headers=form),
+    ):
+        assert (reply.status, reply.code) == (400, "InvalidRequest") and b"at most 2048 parameters" in reply.body

@@ -86,6 +86,9 @@ package struct S3Target: Sendable, Equatable {
         throw .invalidURI
     }
 
+    /// A short parameter takes many times its length in memory. The longest valid form, a simulation of IAM, has fewer.
+    private static let parameterCountMax = 2048
+
     static func parseQuery(_ query: ArraySlice<UInt8>) throws(S3Error) -> S3Query {
         var items: [S3Query.Item] = []
         let plus = UInt8(ascii: "+")
@@ -95,6 +98,9 @@ package struct S3Target: Sendable, Equatable {
             let item = rest[..<end]
             rest = end < rest.endIndex ? rest[(end + 1)...] : []
             if item.isEmpty { continue }
+            guard items.count < parameterCountMax else {
+                throw .invalidRequest("A query string or a form can have at most \(parameterCountMax) parameters.")
+            }
             let nameEnd = item.firstIndex(of: UInt8(ascii: "=")) ?? item.endIndex
             let name = try text(item[..<nameEnd])
             let value = nameEnd < item.endIndex ? try percentDecoded(item[(nameEnd + 1)...]) : nil

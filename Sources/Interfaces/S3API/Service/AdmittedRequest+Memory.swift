@@ -25,7 +25,8 @@ extension AdmittedRequest {
                 Int($0)
             }
             let count = min(max(asked ?? .max, 1), ListingParameters.keyCountMax)
-            guard (try? request.listsMetadata()) == true else { return Self.listedKeyByteCount * count }
+            let canListMetadata = request.operation == .listObjectsV2 || request.operation == .listObjectVersions
+            guard canListMetadata, (try? request.listsMetadata()) == true else { return Self.listedKeyByteCount * count }
             return min(Self.describedKeyByteCount * count, Self.describedPageByteCount)
         // Up to 10,000 buckets, or the record of 10,000 parts.
         case .listBuckets, .getObjectAttributes: return 3 << 20

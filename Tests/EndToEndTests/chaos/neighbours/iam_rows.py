@@ -196,6 +196,7 @@ MISSING_KEYS = {
     **members("PolicyInputList", [with_long_key(number) for number in range(5)]),
 }
 add("iam:SimulateCustomPolicy+missing", lambda t: t.iam("SimulateCustomPolicy", **MISSING_KEYS), heavy=True)
+add("iam:GetUser+parameters", lambda t: t.iam("GetUser", **{f"p{number}": "v" for number in range(2040)}))
 
 
 @row("iam:ListRoles+full", heavy=True)
