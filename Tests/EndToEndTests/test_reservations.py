@@ -4,29 +4,36 @@ import base64
 import contextlib
 import hashlib
 import json
+import select
 import socket
 from xml.etree import ElementTree
 
 import boto3
 import pytest
 from support.cluster import wait_until
-from support.light import LightClient
-from support.server import USERS
 from test_account_shares import pools
 
 MIB = 1 << 20
 
 
 @pytest.fixture
-def client(own_server):
-    with contextlib.closing(LightClient(own_server.start().address[1])) as client:
+def node(own_cluster):
+    """Of a cluster, because a single server refuses at once to wait for a later state."""
+    cluster = own_cluster(1)
+    cluster.start()
+    return cluster.node(1)
+
+
+@pytest.fixture
+def client(node):
+    with contextlib.closing(node.client()) as client:
         assert client.request("PUT", "/reserved").status == 200
         yield client
 
 
 @pytest.fixture
 def iam(client):
-    key, secret = USERS["root"]
+    key, secret = client.access_key, client.secret_key
     endpoint = f"http://127.0.0.1:{client.port}"
     return boto3.client("iam", "us-east-1", endpoint_url=endpoint, aws_access_key_id=key, aws_secret_access_key=secret)
 
@@ -54,41 +61,42 @@ def deletion(objects):
     return f"<Delete>{''.join(f'<Object>{each}</Object>' for each in objects)}</Delete>".encode()
 
 
-def assert_reserves_its_response(server, client, method, query, byte_count_min, body=b""):
+def assert_reserves_its_response(node, client, method, query, byte_count_min, body=b""):
     reply = client.request(method, "/reserved", query, body, digest(body))
     assert reply.status == 200 and len(reply.body) > byte_count_min
-    wait_until(lambda: pools(server)["buffers"] == 0, 30, "nothing is held")
+    wait_until(lambda: pools(node)["buffers"] == 0, 30, "nothing is held")
 
     # The same request again stays in progress: it waits for its body, or for a state that never comes.
     fields = {"host": f"{client.host}:{client.port}", "content-length": str(len(body))}
     fields.update(digest(body) if body else {"x-rustfs-min-index": str(1 << 40)})
     client.sign(method, "/reserved", query, body, fields)
     head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
-    with socket.create_connection(server.address) as connection:
+    with socket.create_connection((client.host, client.port)) as connection:
         connection.sendall(f"{method} /reserved?{query} HTTP/1.1\r\n{head}\r\n".encode() + body[:-1])
-        wait_until(lambda: pools(server)["buffers"] > len(reply.body), 8, f"{len(reply.body)} bytes are reserved")
+        wait_until(lambda: pools(node)["buffers"] > len(reply.body), 8, f"{len(reply.body)} bytes are reserved")
+        assert not select.select([connection], [], [], 0)[0], "it has been answered already"
 
 
-def test_lifecycle_rules(own_server, client):
+def test_lifecycle_rules(node, client):
     action = "<Status>Enabled</Status><Expiration><Days>1</Days></Expiration>"
     rules = "".join(f"<Rule><ID>{quotes(n, 255)}</ID><Prefix>{quotes(n, 1024)}</Prefix>{action}</Rule>" for n in range(1000))
     body = f"<LifecycleConfiguration>{rules}</LifecycleConfiguration>".encode()
     assert client.request("PUT", "/reserved", "lifecycle=", body, digest(body)).status == 200
-    assert_reserves_its_response(own_server, client, "GET", "lifecycle=", 7 * MIB)
+    assert_reserves_its_response(node, client, "GET", "lifecycle=", 7 * MIB)
 
 
 @pytest.mark.parametrize("query", ["list-type=2&max-keys=150&metadata=true", "metadata=true&versions="])
-def test_listed_metadata(own_server, client, query):
+def test_listed_metadata(node, client, query):
     for number in range(150):
         assert client.request("PUT", f"/reserved/{number}", headers={"content-disposition": quotes(number, 7000)}).status == 200
-    assert_reserves_its_response(own_server, client, "GET", query, 5 * MIB)
+    assert_reserves_its_response(node, client, "GET", query, 5 * MIB)
 
 
 @pytest.mark.parametrize("key_length, version_length", [(1024, 0), (7200, 0), (3600, 3600)])
-def test_deleted_keys(own_server, client, key_length, version_length):
+def test_deleted_keys(node, client, key_length, version_length):
     version = '"' * version_length
     body = deletion(f"<Key>{quotes(n, key_length)}</Key><VersionId>{version}</VersionId>" for n in range(1000))
-    assert_reserves_its_response(own_server, client, "POST", "delete=", 5 * MIB, body)
+    assert_reserves_its_response(node, client, "POST", "delete=", 5 * MIB, body)
 
 
 def test_names_that_are_too_long_fail_alone(client):
@@ -122,11 +130,9 @@ def test_roles_end_a_page_by_their_size(iam):
     assert [role["RoleName"] for role in items_of_small_pages(iam, "list_roles", "Roles")] == names
 
 
-def test_parameters_are_counted(client):
+def test_parameters_are_counted(client, iam):
     assert client.request("GET", "/reserved", "&".join(["a="] * 2048)).status == 200
-    form = {"content-type": "application/x-www-form-urlencoded"}
-    for reply in (
-        client.request("GET", "/reserved", "&".join(["a="] * 2049)),
-        client.request("POST", "/", body=b"Action=GetUser" + b"&a" * 2048, headers=form),
-    ):
-        assert (reply.status, reply.code) == (400, "InvalidRequest") and b"at most 2048 parameters" in reply.body
+    refusal = client.request("GET", "/reserved", "&".join(["a="] * 2049))
+    assert (refusal.status, refusal.code) == (400, "InvalidRequest")
+    with pytest.raises(iam.exceptions.ClientError, match="InvalidRequest.*at most 2048 parameters"):
+        iam.get_account_authorization_details(Filter=["User"] * 2048)
