@@ -1,6 +1,7 @@
 """The most expensive legal form of each S3 operation."""
 
 import base64
+import dataclasses
 import json
 import time
 from collections.abc import Callable
@@ -229,12 +230,13 @@ def delete_keys(t: Noisy) -> Load:
 @row("s3:DeleteObjects+invalid", heavy=True, length=7200)
 def delete_unescaped_keys(t: Noisy, length: int) -> Load:
     text = xml("Delete", *(xml("Object/Key", key(number).ljust(length, '"')) for number in range(1000)))
-    return t.s3("POST", f"/{t.bucket}?delete", text.encode())
+    return dataclasses.replace(t.s3("POST", f"/{t.bucket}?delete", text.encode()), refusal=200 if length > 1024 else None)
 
 
 @row("s3:DeleteObjects+etags", heavy=True)
 def delete_if_any_matches(t: Noisy) -> Load:
-    return t.s3("POST", f"/{t.bucket}?delete", xml("Delete/Object", leaves(Key="k", ETag="a," * 3_500_000)).encode())
+    text = xml("Delete/Object", leaves(Key="k", ETag="a," * 3_500_000))
+    return dataclasses.replace(t.s3("POST", f"/{t.bucket}?delete", text.encode()), refusal=200)
 
 
 @row("s3:DeleteObjects+parts")
