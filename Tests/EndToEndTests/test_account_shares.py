@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import socket
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import boto3
@@ -109,6 +110,44 @@ def test_unread_results_and_streams(start):
         wait_until(is_refused, 30, "the calls fill their share")
         assert pools(server)["calls"] < 9 * MIB
         assert waiting(server) > 0
+    assert_all_comes_back(server)
+
+
+@pytest.mark.parametrize("method", ["UploadObject", "UploadPart"])
+def test_open_uploads_with_large_first_messages(start, method):
+    server, done = start(), threading.Event()
+    metadata = {str(number): "v" * 32_000 for number in range(100)}
+    first = {
+        "UploadObject": messages.UploadObjectRequest(object={"bucket": "greedy", "key": "k", "attributes": {"user_metadata": metadata}}),
+        "UploadPart": messages.UploadPartRequest(target={"external": {"description": bytes(3 * MIB)}}),
+    }[method]
+
+    def stream():
+        yield first
+        done.wait()
+
+    with ThreadPoolExecutor(20) as pool, contextlib.ExitStack() as stack:
+        stack.callback(done.set)
+        calls = [pool.submit(getattr(Store(server.grpc_address), method), stream()) for _ in range(20)]
+        wait_until(lambda: sum(call.done() for call in calls) == 18, 30, "all but two are refused")
+        assert all("too many open calls" in call.exception().details() for call in calls if call.done())
+        assert_another_account_is_served(server)
+    assert_all_comes_back(server)
+
+
+def test_large_keep_alives_count_until_their_stream_ends(start):
+    server, done = start(), threading.Event()
+
+    def stream():
+        yield messages.KeepAliveRequest(leases=[1] * 1000)
+        done.wait()
+
+    with contextlib.ExitStack() as stack:
+        stack.callback(done.set)
+        answers = Store(server.grpc_address).KeepAlive(stream())
+        assert len(next(answers).results) == 1000
+        assert pools(server)["calls"] > 128_000
+    assert list(answers) == []
     assert_all_comes_back(server)
 
 

@@ -124,10 +124,12 @@ def test_simulations_end_a_page_by_its_size(iam):
 
 def test_roles_end_a_page_by_their_size(iam):
     trust = policy(Action="sts:AssumeRole", Principal={"AWS": "*"}, Condition={"StringEquals": {"sts:ExternalId": "/" * 9000}})
-    names = [f"r{number:02}" for number in range(50)]
+    names = [f"r{number:02}" for number in range(70)]
     for name in names:
         iam.create_role(RoleName=name, AssumeRolePolicyDocument=trust)
     assert [role["RoleName"] for role in items_of_small_pages(iam, "list_roles", "Roles")] == names
+    pages = iam.get_paginator("get_account_authorization_details").paginate(Filter=["Role"])
+    assert [len(page["RoleDetailList"]) for page in pages] == [58, 12]
 
 
 def test_parameters_are_counted(client, iam):

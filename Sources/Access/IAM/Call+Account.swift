@@ -34,7 +34,8 @@ extension Call {
             }
         }
         func byteCount(_ resource: IAMResource) -> Int {
-            let documents = resource.documents.reduce(0) { $0 + $1.text.utf8.count }
+            let texts = resource.trustPolicy.utf8.count + resource.description.utf8.count
+            let documents = resource.documents.reduce(texts) { $0 + $1.text.utf8.count }
             return resource.tags.reduce(documents) { $0 + $1.key.utf8.count + $1.value.utf8.count }
         }
         let page = try page(items, byteCount: byteCount) { item throws(IAMError) -> IAMResource? in

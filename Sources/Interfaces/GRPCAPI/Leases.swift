@@ -134,6 +134,8 @@ extension MetadataService {
                 count += max(1, leases.count)
                 next = try requests.nextAtHand()
             }
+            // A client that does not read leaves the references, times and results waiting here.
+            try await requests.keep(128 * count + 8 * (next?.leases.count ?? 0))
             do throws(S3Error) { try await access.confirm(holder) } catch { throw GRPCStatus(error) }
             let references: [LeaseReference] = batch.joined().map(holder.reference(toLease:))
             var times: ArraySlice<LeaseTime>

@@ -44,7 +44,7 @@ extension MetadataService {
     func uploadPart(
         _ messages: GRPCRequestReader<RPCUploadPartRequest>, _ context: GRPCContext
     ) async throws(GRPCStatus) -> RPCUploadPartResponse {
-        guard case .target(let target)? = try await messages.next()?.part else {
+        guard case .target(let target)? = try await messages.nextToKeep()?.part else {
             throw GRPCStatus(S3Error.invalid("the first message must contain the target"))
         }
         if target.hasExternal, try await messages.next() != nil {

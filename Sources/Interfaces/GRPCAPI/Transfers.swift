@@ -16,7 +16,7 @@ extension MetadataService {
     func uploadObject(
         _ messages: GRPCRequestReader<RPCUploadObjectRequest>, _ context: GRPCContext
     ) async throws(GRPCStatus) -> RPCPutObjectResponse {
-        guard case .object(let object)? = try await messages.next()?.part else {
+        guard case .object(let object)? = try await messages.nextToKeep()?.part else {
             throw GRPCStatus(S3Error.invalid("the first message must contain the object"))
         }
         do throws(S3Error) {

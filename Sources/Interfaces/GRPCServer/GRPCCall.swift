@@ -60,12 +60,19 @@ final class GRPCCall: @unchecked Sendable {
     /// Roughly a call's headers, task and stream, and a short message.
     static let overheadByteCount = 16 << 10
 
+    /// The decoded message, and what a handler makes of it.
+    static func decodedByteCount(of message: ByteBuffer, fieldCount: Int) -> Int {
+        2 * message.readableBytes + 256 * fieldCount
+    }
+
     let share: AccountShare
     /// Set when the handler has a task.
     var memory: KeptMemory?
     var openByteCount = 0 { didSet { share.calls.hold(openByteCount - oldValue) } }
     /// The input that `openByteCount` covers.
     var countedInputByteCount = 4 << 10
+    /// The decoded messages of a stream that `openByteCount` covers.
+    var countedMessageByteCount = 0
     /// Of a unary call: what making its response may take, and then the response, which stays in memory until all of it has left.
     var answerByteCount = 0 { didSet { countBuffers() } }
     var isQueued = false

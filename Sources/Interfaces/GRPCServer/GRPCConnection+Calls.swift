@@ -23,8 +23,7 @@ extension GRPCConnection {
         }
         var fieldCount = 0
         if let refusal = call.method?.shape?.refusal(of: message, counting: &fieldCount) { return end(call, refusal) }
-        // The decoded message, and what a handler makes of it.
-        let decodedByteCount = 2 * message.readableBytes + 256 * fieldCount
+        let decodedByteCount = GRPCCall.decodedByteCount(of: message, fieldCount: fieldCount)
         switch call.method?.handler {
         case .unary(let reply):
             call.phase = .running

@@ -34,6 +34,13 @@ extension GRPCConnection {
         return admit(call, adding: byteCount - exchange(&call.countedInputByteCount, with: byteCount))
     }
 
+    /// Counts the most that a stream's handler has kept of its messages.
+    func admit(_ call: GRPCCall, keeping byteCount: Int) -> Bool {
+        guard call.phase == .running else { return false }
+        guard byteCount > call.countedMessageByteCount else { return true }
+        return admit(call, adding: byteCount - exchange(&call.countedMessageByteCount, with: byteCount))
+    }
+
     func refuse(_ call: GRPCCall, beyondShareOf resource: String) {
         call.share.countRefusal()
         end(call, GRPCStatus(.unavailable, "Your account has too many \(resource) on this node.").with(retryDelay: .seconds(1)))

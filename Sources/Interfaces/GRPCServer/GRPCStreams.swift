@@ -13,23 +13,42 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
     /// - Returns: nil when the client has sent its last one.
     package func next() async throws(GRPCStatus) -> Request? {
         guard let bytes = try await stream.next() else { return nil }
-        return try decode(bytes)
+        return try decode(bytes).message
+    }
+
+    /// Like `next`, for a message that the handler keeps while it reads others.
+    package func nextToKeep() async throws(GRPCStatus) -> Request? {
+        guard let bytes = try await stream.next() else { return nil }
+        let (message, fieldCount) = try decode(bytes)
+        try await keep(GRPCCall.decodedByteCount(of: bytes, fieldCount: fieldCount))
+        return message
+    }
+
+    /// Counts what the handler makes of its messages, until the call ends. Several such amounts count as the largest of them.
+    /// - Throws: CANCELLED if the account has no room. The client has then been told.
+    package func keep(_ byteCount: Int) async throws(GRPCStatus) {
+        guard byteCount > GRPCCall.overheadByteCount else { return }
+        let (connection, call) = (stream.connection, stream.call)
+        let isAdmitted = await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
+            connection.onLoop { caller.resume(returning: connection.admit(call, keeping: byteCount)) }
+        }
+        guard isAdmitted else { throw .cancelled }
     }
 
     /// The next message if it has already arrived, for handlers that work in batches. After nil, go on with `next`.
     package func nextAtHand() throws(GRPCStatus) -> Request? {
         guard stream.isInLoop, let bytes = try stream.connection.nextMessage(of: stream.call)?.get() else { return nil }
-        return try decode(bytes)
+        return try decode(bytes).message
     }
 
-    private func decode(_ bytes: ByteBuffer) throws(GRPCStatus) -> Request {
+    private func decode(_ bytes: ByteBuffer) throws(GRPCStatus) -> (message: Request, fieldCount: Int) {
         var fieldCount = 0
         if let refusal = stream.call.method?.shape?.refusal(of: bytes, counting: &fieldCount) { throw refusal }
-        // Handlers keep the first message of a stream after its room has been given back.
+        // Handlers may still have a message after its room has been given back.
         let isLong = bytes.readableBytes > stream.connection.server.limits.streamWindowByteCount
         let message = try Request(decoding: bytes, droppingUnknownFields: isLong)
         inspect?(message)
-        return message
+        return (message, fieldCount)
     }
 }
 
