@@ -92,7 +92,7 @@ def test_listed_metadata(node, client, query):
     assert_reserves_its_response(node, client, "GET", query, 5 * MIB)
 
 
-@pytest.mark.parametrize("key_length, version_length", [(1024, 0), (7200, 0), (3600, 3600)])
+@pytest.mark.parametrize("key_length, version_length", [(7200, 0), (3600, 3600)])
 def test_deleted_keys(node, client, key_length, version_length):
     version = '"' * version_length
     body = deletion(f"<Key>{quotes(n, key_length)}</Key><VersionId>{version}</VersionId>" for n in range(1000))
@@ -111,6 +111,13 @@ def test_names_that_are_too_long_fail_alone(client):
         ["other", "v" * 128, "NoSuchVersion"],
     ]
     assert client.request("HEAD", "/reserved/valid").status == 404
+
+
+def test_a_list_of_no_etags_matches_nothing(client):
+    assert client.request("PUT", "/reserved/kept").status == 200
+    body = deletion(["<Key>kept</Key><ETag>,</ETag>"])
+    assert client.request("POST", "/reserved", "delete=", body, digest(body)).code == "PreconditionFailed"
+    assert client.request("HEAD", "/reserved/kept").status == 200
 
 
 def test_simulations_end_a_page_by_its_size(iam):

@@ -181,7 +181,10 @@ struct DeletionList: Sendable {
 
     private static func conditions(_ element: XMLElement) throws(S3Error) -> WriteConditions {
         var conditions = WriteConditions()
-        if let tag = element.value("ETag"), !tag.isEmpty { conditions.ifMatch = ETagMatch.list([tag], weak: false) }
+        if let tag = element.value("ETag"), !tag.isEmpty {
+            let matches = ETagMatch.list([tag], weak: false)
+            conditions.ifMatch = matches.isEmpty ? [.foreign] : matches
+        }
         if let text = element.value("LastModifiedTime") {
             guard let milliseconds = HTTPDate.milliseconds(text) else { throw .malformedXML }
             conditions.ifMatchLastModifiedMilliseconds = milliseconds

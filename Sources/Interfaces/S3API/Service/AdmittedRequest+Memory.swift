@@ -33,11 +33,10 @@ extension AdmittedRequest {
         // Up to 1,000 parts.
         case .listParts: return 512 << 10
         case .getBucketLifecycle: return Self.escapingFactor * BucketDocumentKind.lifecycle.byteCountMax
-        // The response repeats the keys, but only the beginning of those that are far too long.
-        case .deleteObjects: return min(Self.escapingFactor * documentByteCount, 2 * Self.documentByteCountMax)
-        default: return request.operation.row.body == .document ? 2 * documentByteCount : BucketDocuments.byteCountMax
+        // More for a document would fill the share while the body arrives, and slow senders would then be cut off sooner.
+        default:
+            guard request.operation.row.body == .document else { return BucketDocuments.byteCountMax }
+            return 2 * min(Int(clamping: plan.declaredByteCount ?? .max), Self.documentByteCountMax)
         }
     }
-
-    private var documentByteCount: Int { min(Int(clamping: plan.declaredByteCount ?? .max), Self.documentByteCountMax) }
 }
