@@ -10,7 +10,7 @@ import Testing
         var decoder = GRPCMessageDecoder(messageByteCountMax: 1000)
         var messages: [[UInt8]] = []
         for start in stride(from: 0, to: bytes.count, by: byteCount) {
-            decoder.feed(ByteBuffer(bytes: bytes[start..<min(start + byteCount, bytes.count)]))
+            decoder.feed(ByteBuffer(bytes: bytes[start..<min(start + byteCount, bytes.count)]), hasRoom: byteCount > 2)
             do throws(GRPCMessageFault) {
                 while let message = try decoder.next() { messages.append(Array(message.readableBytesView)) }
             } catch {
@@ -28,6 +28,24 @@ import Testing
         }
         #expect(read(bytes, cutInto: byteCount) == (messages, nil, 0))
         #expect(read(bytes.dropLast(), cutInto: byteCount) == (Array(messages.dropLast()), nil, 304))
+    }
+
+    @Test("A message keeps neither earlier ones in memory nor the buffer that it came in", arguments: [false, true])
+    func keepsLittle(hasRoom: Bool) throws {
+        var decoder = GRPCMessageDecoder(messageByteCountMax: 1 << 20)
+        var socketBuffer = ByteBuffer(repeating: 0, count: 128 << 10)
+        decoder.feed(try #require(socketBuffer.readSlice(length: 6)))
+        var capacities = [try #require(try decoder.next()).storageCapacity]
+        // Each frame ends one byte into the next message.
+        for length in [1 << 20] + Array(repeating: 500, count: 1000) {
+            var frame = ByteBuffer(integer: UInt32(length))
+            frame.writeRepeatingByte(0, count: length + 1)
+            decoder.feed(frame, hasRoom: hasRoom)
+            let message = try #require(try decoder.next())
+            #expect(message.readableBytes == length)
+            if length == 500 { capacities.append(message.storageCapacity) }
+        }
+        #expect(try #require(capacities.max()) <= 16 << 10)
     }
 
     @Test(

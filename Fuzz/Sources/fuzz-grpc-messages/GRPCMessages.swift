@@ -19,7 +19,7 @@ private func read(_ bytes: ByteBuffer, cutInto byteCount: Int) -> Reading {
     var (bytes, reading, decoder) = (bytes, Reading(), GRPCMessageDecoder(messageByteCountMax: 1000))
     do throws(GRPCMessageFault) {
         while let piece = bytes.readSlice(length: min(byteCount, bytes.readableBytes)), piece.readableBytes > 0 {
-            decoder.feed(piece)
+            decoder.feed(piece, hasRoom: byteCount.isMultiple(of: 2))
             while let message = try decoder.next() { reading.messages.append(message) }
         }
     } catch { reading.fault = error }

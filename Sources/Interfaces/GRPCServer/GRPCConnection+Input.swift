@@ -53,13 +53,14 @@ extension GRPCConnection {
         call.hasInputEnded = call.hasInputEnded || isLast
         call.outcome.receivedByteCount += bytes.readableBytes
         guard admit(call, receiving: bytes) else { return }
+        let hasRoom = call.reservedByteCount > 0 && !call.hasReadReserved
         switch call.phase {
         case .receiving:
-            if bytes.readableBytes > 0 { call.input.feed(bytes) }
+            if bytes.readableBytes > 0 { call.input.feed(bytes, hasRoom: hasRoom) }
             receiveOnlyMessage(of: call)
         case .running:
             if bytes.readableBytes > 0 {
-                call.input.feed(bytes)
+                call.input.feed(bytes, hasRoom: hasRoom)
                 call.start = loop.now
             }
             guard let reader = call.reader, let result = nextMessage(of: call) else { return }

@@ -19,12 +19,13 @@ package struct GRPCMessageDecoder {
         bytes.getInteger(at: bytes.readerIndex + 1, as: UInt32.self).map { Int($0) + Self.prefixByteCount }
     }
 
-    package mutating func feed(_ more: ByteBuffer) {
+    /// - Parameter hasRoom: memory for the whole next message has been counted, so it may be allocated before the rest arrives.
+    package mutating func feed(_ more: ByteBuffer, hasRoom: Bool = false) {
         guard bytes.readableBytes > 0 else {
             bytes = more
-            return
+            return trim()
         }
-        if let byteCount = nextByteCount, byteCount <= messageByteCountMax + Self.prefixByteCount,
+        if hasRoom, let byteCount = nextByteCount, byteCount <= messageByteCountMax + Self.prefixByteCount,
             byteCount > bytes.readableBytes + bytes.writableBytes
         {
             // One allocation for the whole message.
@@ -53,9 +54,16 @@ package struct GRPCMessageDecoder {
         guard bytes.readableBytes >= byteCount else { return nil }
         bytes.moveReaderIndex(forwardBy: Self.prefixByteCount)
         let message = bytes.readSlice(length: byteCount - Self.prefixByteCount)
-        // What has been read is not kept for what has not.
-        if bytes.readableBytes == 0 { bytes = ByteBuffer() }
+        if bytes.readableBytes == 0 { bytes = ByteBuffer() } else { trim() }
         return message
+    }
+
+    /// Only unread bytes are counted, so a few of them must not keep earlier messages or a socket's whole buffer in memory.
+    private mutating func trim() {
+        guard bytes.storageCapacity > max(8 << 10, 4 * bytes.readableBytes) else { return }
+        var rest = ByteBuffer()
+        rest.writeImmutableBuffer(bytes)
+        bytes = rest
     }
 }
 

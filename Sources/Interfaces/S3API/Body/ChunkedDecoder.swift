@@ -80,6 +80,8 @@ package struct ChunkedDecoder: Sendable {
         if buffer.readableBytes == 0 {
             buffer = bytes
         } else {
+            // If every piece ended within a chunk's header, the whole body would otherwise stay in memory.
+            buffer.discardReadBytes()
             buffer.writeImmutableBuffer(bytes)
         }
     }
