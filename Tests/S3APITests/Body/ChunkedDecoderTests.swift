@@ -87,6 +87,20 @@ struct ChunkedDecoderTests {
         #expect(content.readableBytes == 100_000)
     }
 
+    @Test("Earlier chunks leave memory even if each piece ends within the next header")
+    func keepsLittle() throws {
+        var decoder = ChunkedDecoder(byteCount: 1 << 30, isSigned: false, hasTrailers: true)
+        var capacities: [Int] = []
+        decoder.feed(ByteBuffer(string: "2"))
+        for _ in 0..<100 {
+            decoder.feed(ByteBuffer(string: "000\r\n" + String(repeating: "x", count: 0x2000) + "\r\n2"))
+            while let event = try decoder.next() {
+                if case .content(let content) = event { capacities.append(content.storageCapacity) }
+            }
+        }
+        #expect(capacities.count == 100 && capacities.allSatisfy { $0 <= 32 << 10 })
+    }
+
     static let signature = String(repeating: "ab", count: 32)
 
     @Test("Signed chunks carry their signatures; signed trailers end with theirs, as AWS and as minio-go write them")
