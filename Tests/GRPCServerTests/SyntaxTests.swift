@@ -33,8 +33,8 @@ import Testing
     @Test("A message keeps neither earlier ones in memory nor the buffer that it came in", arguments: [false, true])
     func keepsLittle(hasRoom: Bool) throws {
         var decoder = GRPCMessageDecoder(messageByteCountMax: 1 << 20)
-        var socketBuffer = ByteBuffer(repeating: 0, count: 128 << 10)
-        decoder.feed(try #require(socketBuffer.readSlice(length: 6)))
+        let socketBuffer = ByteBuffer(repeating: 0, count: 128 << 10)
+        decoder.feed(try #require(socketBuffer.getSlice(at: 0, length: 6)))
         var capacities = [try #require(try decoder.next()).storageCapacity]
         // Each frame ends one byte into the next message.
         for length in [1 << 20] + Array(repeating: 500, count: 1000) {
@@ -46,6 +46,26 @@ import Testing
             if length == 500 { capacities.append(message.storageCapacity) }
         }
         #expect(try #require(capacities.max()) <= 16 << 10)
+    }
+
+    @Test("Frames end in the same places however their bytes are cut", arguments: [1, 2, 7, 9, 100, 1000])
+    func frameEnds(byteCount: Int) {
+        var bytes = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
+        // SETTINGS; HEADERS with two CONTINUATION frames; DATA; HEADERS alone.
+        let frames: [(type: UInt8, flags: UInt8, length: Int)] = [
+            (4, 0, 0), (1, 0, 3), (9, 0, 0), (9, 4, 2), (0, 0, 300), (1, 4, 1),
+        ]
+        for (type, flags, length) in frames {
+            bytes += [0, UInt8(length >> 8), UInt8(length & 255), type, flags, 0, 0, 0, 1]
+            bytes += [UInt8](repeating: 9, count: length)
+        }
+        var ends = HTTP2FrameEnds()
+        for start in stride(from: 0, to: bytes.count, by: byteCount) {
+            let piece = Array(bytes[start..<min(start + byteCount, bytes.count)])
+            let found = ends.last(in: piece.span).map { start + $0 }
+            let expected = [24, 33, 65, 374, 384].last { $0 > start && $0 <= start + piece.count }
+            #expect(found == expected)
+        }
     }
 
     @Test(

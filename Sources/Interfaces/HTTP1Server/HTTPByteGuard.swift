@@ -208,6 +208,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
         if held.readableBytes == 0 {
             held = bytes
         } else {
+            // With pipelined requests, it may never become empty.
+            if held.readerIndex > held.readableBytes { held.discardReadBytes() }
             held.writeBuffer(&bytes)
         }
         deliver()

@@ -104,6 +104,11 @@ final class HTTPStreamedBody {
         if bytes.readableBytes < 1024, let last = chunks.indices.last {
             // In place: to write through the subscript would copy the buffer each time.
             _ = chunks.modify(last) { $0.writeImmutableBuffer(bytes) }
+        } else if bytes.storageCapacity > 4 * bytes.readableBytes {
+            // Only these bytes are counted, so they must not keep the socket's whole buffer in memory.
+            var copy = ByteBuffer()
+            copy.writeImmutableBuffer(bytes)
+            chunks.append(copy)
         } else {
             chunks.append(bytes)
         }

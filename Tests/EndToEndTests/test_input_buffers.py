@@ -1,0 +1,71 @@
+"""What a node has read from a client leaves its memory, however the client cuts its writes."""
+
+import socket
+import threading
+import time
+
+import pytest
+from support.light import LightClient
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def server(own_server):
+    assert LightClient(own_server.start().address[1]).request("PUT", "/input").status == 200
+    return own_server
+
+
+def connect(address):
+    connection = socket.create_connection(address, timeout=60)
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return connection
+
+
+def chunked_put(server, key):
+    fields = {"host": "{}:{}".format(*server.address), "transfer-encoding": "chunked"}
+    LightClient(server.address[1]).sign("PUT", f"/input/{key}", "", b"", fields, "UNSIGNED-PAYLOAD")
+    head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+    return f"PUT /input/{key} HTTP/1.1\r\n{head}\r\n".encode()
+
+
+def test_http2_frames_that_end_within_a_write(server):
+    before = server.resident_bytes()
+    ignored = (16_384).to_bytes(3) + b"\xf0" + bytes(5 + 16_384)
+    with connect(("127.0.0.1", int(server.grpc_address.rpartition(":")[2]))) as connection:
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0" + ignored[:1])
+        for _ in range(12_000):
+            connection.sendall(ignored[1:] + ignored[:1])
+        assert server.resident_bytes() - before < 40 * MIB
+
+
+def test_small_chunks_with_long_extensions(server):
+    before = server.resident_bytes()
+    connections = [connect(server.address) for _ in range(6)]
+    for number, connection in enumerate(connections):
+        connection.sendall(chunked_put(server, number))
+    for _ in range(190):
+        for connection in connections:
+            connection.sendall(b"40;" + b"e" * 120_000 + b"\r\n" + bytes(64) + b"\r\n")
+        time.sleep(0.005)
+    assert server.resident_bytes() - before < 40 * MIB
+    for connection in connections:
+        with connection:
+            connection.sendall(b"0\r\n\r\n")
+            assert connection.recv(12) == b"HTTP/1.1 200"
+
+
+def test_pipelined_uploads(server):
+    request, count = chunked_put(server, "k") + b"19000\r\n" + bytes(0x19000) + b"\r\n0\r\n\r\n", 2000
+    before, most = server.resident_bytes(), 0
+    with connect(server.address) as connection, connection.makefile("rb") as answers:
+        sender = threading.Thread(target=connection.sendall, args=[request * count])
+        sender.start()
+        for _ in range(count):
+            assert answers.readline().startswith(b"HTTP/1.1 200")
+            while answers.readline().strip():
+                pass
+            most = max(most, server.resident_bytes() - before)
+        sender.join()
+    print(most >> 20)
+    assert most < 1 * MIB
