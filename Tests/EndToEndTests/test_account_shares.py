@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import queue
 import re
 import socket
 import threading
@@ -135,18 +136,22 @@ def test_open_uploads_with_large_first_messages(start, method):
     assert_all_comes_back(server)
 
 
-def test_large_keep_alives_count_until_their_stream_ends(start):
-    server, done = start(), threading.Event()
+def test_large_keep_alives_count_but_go_on_in_a_full_share(start):
+    server, requests = start(), queue.SimpleQueue()
+    answers = Store(server.grpc_address).KeepAlive(iter(requests.get, None))
 
-    def stream():
-        yield messages.KeepAliveRequest(leases=[1] * 1000)
-        done.wait()
+    def renew(count):
+        requests.put(messages.KeepAliveRequest(leases=[1] * count))
+        assert len(next(answers).results) == count
 
     with contextlib.ExitStack() as stack:
-        stack.callback(done.set)
-        answers = Store(server.grpc_address).KeepAlive(stream())
-        assert len(next(answers).results) == 1000
-        assert pools(server)["calls"] > 128_000
+        stack.callback(requests.put, None)
+        renew(500)
+        assert pools(server)["calls"] > 64_000
+        for _ in range(7):
+            stack.enter_context(unread_calls(server, "Watch", messages.WatchRequest(buckets=["greedy"])))
+        wait_until(lambda: pools(server)["calls"] >= 8 * MIB, 30, "the watches fill the share")
+        renew(1000)
     assert list(answers) == []
     assert_all_comes_back(server)
 

@@ -1,19 +1,20 @@
 """What a node has read from a client leaves its memory, however the client cuts its writes."""
 
+import http.client
 import socket
 import threading
 import time
 
 import pytest
 from support.light import LightClient
-
-MIB = 1 << 20
+from test_starvation import MIB, limited_server  # noqa: F401
 
 
 @pytest.fixture
-def server(own_server):
-    assert LightClient(own_server.start().address[1]).request("PUT", "/input").status == 200
-    return own_server
+def server(limited_server):  # noqa: F811
+    server = limited_server(max_buffer_bytes=16 * MIB)
+    assert LightClient(server.address[1]).request("PUT", "/input").status == 200
+    return server
 
 
 def connect(address):
@@ -22,8 +23,8 @@ def connect(address):
     return connection
 
 
-def chunked_put(server, key):
-    fields = {"host": "{}:{}".format(*server.address), "transfer-encoding": "chunked"}
+def chunked_put(server, key, headers=None):
+    fields = {"host": "{}:{}".format(*server.address), "transfer-encoding": "chunked", **(headers or {})}
     LightClient(server.address[1]).sign("PUT", f"/input/{key}", "", b"", fields, "UNSIGNED-PAYLOAD")
     head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
     return f"PUT /input/{key} HTTP/1.1\r\n{head}\r\n".encode()
@@ -56,15 +57,15 @@ def test_small_chunks_with_long_extensions(server):
 
 
 def test_pipelined_uploads(server):
-    request, count = chunked_put(server, "k") + b"19000\r\n" + bytes(0x19000) + b"\r\n0\r\n\r\n", 2000
+    """Their condition fails, so that the store's memory does not grow."""
+    request, count = chunked_put(server, "k", {"if-match": "*"}) + b"19000\r\n" + bytes(0x19000) + b"\r\n0\r\n\r\n", 2000
     before, most = server.resident_bytes(), 0
     with connect(server.address) as connection, connection.makefile("rb") as answers:
         sender = threading.Thread(target=connection.sendall, args=[request * count])
         sender.start()
         for _ in range(count):
-            assert answers.readline().startswith(b"HTTP/1.1 200")
-            while answers.readline().strip():
-                pass
+            assert answers.readline().startswith(b"HTTP/1.1 404")
+            answers.read(int(http.client.parse_headers(answers)["content-length"]))
             most = max(most, server.resident_bytes() - before)
         sender.join()
     print(most >> 20)

@@ -18,8 +18,8 @@ extension GRPCConnection {
     }
 
     /// Counts bytes that the call holds until its end. - Returns: false if there is no room, and the call has been refused.
-    func admit(_ call: GRPCCall, adding byteCount: Int) -> Bool {
-        guard call.share.calls.hasRoom(for: .request) else {
+    func admit(_ call: GRPCCall, adding byteCount: Int, usesSpareRoom: Bool = false) -> Bool {
+        guard usesSpareRoom ? call.share.calls.hasSpareRoom : call.share.calls.hasRoom(for: .request) else {
             refuse(call, beyondShareOf: "open calls")
             return false
         }
@@ -38,7 +38,9 @@ extension GRPCConnection {
     func admit(_ call: GRPCCall, keeping byteCount: Int) -> Bool {
         guard call.phase == .running else { return false }
         guard byteCount > call.countedMessageByteCount else { return true }
-        return admit(call, adding: byteCount - exchange(&call.countedMessageByteCount, with: byteCount))
+        let added = byteCount - exchange(&call.countedMessageByteCount, with: byteCount)
+        // An account's other calls should not end its open keep-alives, or its leases would expire.
+        return admit(call, adding: added, usesSpareRoom: call.method?.isUpload == false)
     }
 
     func refuse(_ call: GRPCCall, beyondShareOf resource: String) {

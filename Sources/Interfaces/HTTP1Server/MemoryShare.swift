@@ -36,6 +36,9 @@ package final class MemoryShare: Sendable {
 
     var holdsLittle: Bool { heldByteCount.load(ordering: .relaxed) < littleByteCount }
 
+    /// For what should go on when the share is full: a sixteenth of the pool more.
+    package var hasSpareRoom: Bool { hasRoom(for: .request, besides: littleByteCount) }
+
     /// A client may hold as much as is free. So one alone gets half of the pool, n get equal parts, and the next one always finds
     /// some. What the other clients of its account hold counts one and a half times, which keeps an account below two thirds.
     /// Streams stop at half as much, so that slow ones do not keep the client's small requests waiting.
