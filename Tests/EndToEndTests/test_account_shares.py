@@ -150,7 +150,8 @@ def test_large_keep_alives_count_but_go_on_in_a_full_share(start):
         assert pools(server)["calls"] > 64_000
         for _ in range(7):
             stack.enter_context(unread_calls(server, "Watch", messages.WatchRequest(buckets=["greedy"])))
-        wait_until(lambda: pools(server)["calls"] >= 8 * MIB, 30, "the watches fill the share")
+        wait_until(lambda: pools(server)["calls"] > 8 * MIB - 50_000, 30, lambda: str(pools(server)))
+        renew(950)
         renew(1000)
     assert list(answers) == []
     assert_all_comes_back(server)

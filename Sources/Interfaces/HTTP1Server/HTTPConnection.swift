@@ -227,8 +227,10 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
         case .awaitingHead: isWritable && parked == nil && findsRoomForHead()
         // Its room is counted.
         case .collecting: isWritable
+        // What the guard holds comes first. Otherwise, pipelined uploads would fill their own share and never go on.
         case .responding:
-            (exchange.body?.wantsInput(limits: server.limits) ?? (input.heldByteCount == 0)) && exchange.reservation == nil
+            input.heldByteCount == 0 && (exchange.body?.wantsInput(limits: server.limits) ?? true)
+                && exchange.reservation == nil
                 && (exchange.reservedByteCount > 0 || findsRoom(for: .piece) || handlerTakesInput())
         case .draining, .lingering: true
         case .closing, .closed: false
