@@ -141,7 +141,7 @@ def test_large_keep_alives_count_but_go_on_in_a_full_share(start):
     answers = Store(server.grpc_address).KeepAlive(iter(requests.get, None))
 
     def renew(count):
-        requests.put(messages.KeepAliveRequest(leases=[1] * count))
+        requests.put(messages.KeepAliveRequest(leases=[1 << 62] * count))
         assert len(next(answers).results) == count
 
     with contextlib.ExitStack() as stack:

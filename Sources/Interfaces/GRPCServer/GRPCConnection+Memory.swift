@@ -18,7 +18,10 @@ extension GRPCConnection {
     }
 
     /// Counts bytes that the call holds until its end. - Returns: false if there is no room, and the call has been refused.
-    func admit(_ call: GRPCCall, adding byteCount: Int, usesSpareRoom: Bool = false) -> Bool {
+    func admit(_ call: GRPCCall, adding byteCount: Int) -> Bool {
+        // An account's other calls should not end its open keep-alives, or its leases would expire.
+        var usesSpareRoom = false
+        if call.phase == .running, case .stream = call.method?.handler { usesSpareRoom = call.method?.isUpload == false }
         guard usesSpareRoom ? call.share.calls.hasSpareRoom : call.share.calls.hasRoom(for: .request) else {
             refuse(call, beyondShareOf: "open calls")
             return false
@@ -38,9 +41,7 @@ extension GRPCConnection {
     func admit(_ call: GRPCCall, keeping byteCount: Int) -> Bool {
         guard call.phase == .running else { return false }
         guard byteCount > call.countedMessageByteCount else { return true }
-        let added = byteCount - exchange(&call.countedMessageByteCount, with: byteCount)
-        // An account's other calls should not end its open keep-alives, or its leases would expire.
-        return admit(call, adding: added, usesSpareRoom: call.method?.isUpload == false)
+        return admit(call, adding: byteCount - exchange(&call.countedMessageByteCount, with: byteCount))
     }
 
     func refuse(_ call: GRPCCall, beyondShareOf resource: String) {

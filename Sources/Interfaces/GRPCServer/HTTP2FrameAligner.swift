@@ -4,19 +4,28 @@ import NIOCore
 ///
 /// The parser of swift-nio-http2 1.46 drops what it has read only when its input ends there, or within a DATA frame. Without this,
 /// a client whose writes never do could have it keep all that it sends.
-final class HTTP2FrameAligner: ChannelInboundHandler {
+final class HTTP2FrameAligner: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
+    typealias OutboundIn = IOData
 
     private var ends = HTTP2FrameEnds()
+    /// TLS goes on reading until its farewell is answered, and a parser that has failed would keep all of that.
+    private var isClosing = false
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if isClosing { return }
         var bytes = unwrapInboundIn(data)
         let end = ends.last(in: bytes.readableBytesUInt8Span)
         if let end, end < bytes.readableBytes, let frames = bytes.readSlice(length: end) {
             context.fireChannelRead(wrapInboundOut(frames))
         }
         context.fireChannelRead(wrapInboundOut(bytes))
+    }
+
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+        if mode == .all { isClosing = true }
+        context.close(mode: mode, promise: promise)
     }
 }
 
