@@ -59,6 +59,7 @@ extension GRPCConnection {
     /// The client closes the connection. If the server did, the client could lose the last response to a reset (RFC 9112, section 9.6).
     private func sayGoodbye() {
         phase = .left
+        aligner.isClosing = true
         deadline = loop.deadline(after: server.timeouts.linger)
         write(.goAway(lastStreamID: lastCallID, errorCode: .noError, opaqueData: nil))
         flushSoon()

@@ -19,7 +19,7 @@ extension GRPCConnection {
 
     /// Counts bytes that the call holds until its end. - Returns: false if there is no room, and the call has been refused.
     func admit(_ call: GRPCCall, adding byteCount: Int) -> Bool {
-        // An account's other calls should not end its open keep-alives, or its leases would expire.
+        // For open streams in both directions. If an account's other calls ended its keep-alives, its leases would expire.
         var usesSpareRoom = false
         if call.phase == .running, case .stream = call.method?.handler { usesSpareRoom = call.method?.isUpload == false }
         guard usesSpareRoom ? call.share.calls.hasSpareRoom : call.share.calls.hasRoom(for: .request) else {

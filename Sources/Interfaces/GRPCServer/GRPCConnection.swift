@@ -9,7 +9,7 @@ import NIOSSL
 /// handlers, and there are no channels for streams, which would take most of a call's time:
 ///
 /// ```
-///   socket (TLS) ◄──► NIOHTTP2Handler ◄──► GRPCConnection
+///   socket (TLS) ◄──► HTTP2FrameAligner ◄──► NIOHTTP2Handler ◄──► GRPCConnection
 /// ```
 ///
 /// `NIOHTTP2Handler` keeps the rules of HTTP/2, holds back what the client's windows have no room for, and closes connections that flood it.
@@ -38,6 +38,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     let loop: ServerLoop
     let isSecure: Bool
     let place: HTTPPlace
+    let aligner = HTTP2FrameAligner()
 
     var context: ChannelHandlerContext?
     var phase = Phase.opening

@@ -61,7 +61,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         // There is no call yet that could be refused. The connection leaves its place.
         guard !place.isRefused else { throw TurnedAway() }
         if let tls { try channel.pipeline.syncOperations.addHandler(tls) }
-        try channel.pipeline.syncOperations.addHandlers(HTTP2FrameAligner(), makeProtocolHandler(for: connection), connection)
+        try channel.pipeline.syncOperations.addHandlers(connection.aligner, makeProtocolHandler(for: connection), connection)
         return connection
     }
 

@@ -10,8 +10,9 @@ final class HTTP2FrameAligner: ChannelDuplexHandler {
     typealias OutboundIn = IOData
 
     private var ends = HTTP2FrameEnds()
-    /// TLS goes on reading until its farewell is answered, and a parser that has failed would keep all of that.
-    private var isClosing = false
+    /// From then on, input is dropped. It goes on arriving while the connection lingers or TLS shuts down, and a parser that has
+    /// failed would keep all of it.
+    var isClosing = false
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isClosing { return }

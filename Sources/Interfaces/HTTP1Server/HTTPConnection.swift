@@ -232,7 +232,8 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
             input.heldByteCount == 0 && (exchange.body?.wantsInput(limits: server.limits) ?? true)
                 && exchange.reservation == nil
                 && (exchange.reservedByteCount > 0 || findsRoom(for: .piece) || handlerTakesInput())
-        case .draining, .lingering: true
+        case .draining: input.heldByteCount == 0
+        case .lingering: true
         case .closing, .closed: false
         }
     }
