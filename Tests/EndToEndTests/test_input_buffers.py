@@ -1,18 +1,20 @@
 """What a node has read from a client leaves its memory, however the client cuts its writes."""
 
+import contextlib
 import http.client
 import socket
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.light import LightClient
-from test_starvation import MIB, limited_server  # noqa: F401
+from test_starvation import MIB, limited_server, metric, signed_get  # noqa: F401
 
 
 @pytest.fixture
 def server(limited_server):  # noqa: F811
-    server = limited_server(max_buffer_bytes=16 * MIB)
+    server = limited_server(max_buffer_bytes=16 * MIB, read_timeout_seconds=20)
     assert LightClient(server.address[1]).request("PUT", "/input").status == 200
     return server
 
@@ -28,6 +30,17 @@ def chunked_put(server, key, headers=None):
     LightClient(server.address[1]).sign("PUT", f"/input/{key}", "", b"", fields, "UNSIGNED-PAYLOAD")
     head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
     return f"PUT /input/{key} HTTP/1.1\r\n{head}\r\n".encode()
+
+
+def read_status(answers):
+    status = answers.readline().split()[1]
+    answers.read(int(http.client.parse_headers(answers)["content-length"]))
+    return status
+
+
+def send_until_closed(connection, data):
+    with contextlib.suppress(OSError):
+        connection.sendall(data)
 
 
 def test_http2_frames_that_end_within_a_write(server):
@@ -64,8 +77,42 @@ def test_pipelined_uploads(server):
         sender = threading.Thread(target=connection.sendall, args=[request * count])
         sender.start()
         for _ in range(count):
-            assert answers.readline().startswith(b"HTTP/1.1 404")
-            answers.read(int(http.client.parse_headers(answers)["content-length"]))
+            assert read_status(answers) == b"404"
             most = max(most, server.resident_bytes() - before)
         sender.join()
     assert most < 40 * MIB
+
+
+def test_pipelined_refusals(server):
+    """Each refusal comes before its body has been read, and each upload lets the connection's next turn begin outside a read."""
+    body = b"1\r\nx\r\n0\r\n\r\n"
+    refused = b"PUT /input/k HTTP/1.1\r\nhost: h\r\nauthorization: none\r\ntransfer-encoding: chunked\r\n\r\n" + body
+    requests, most = (chunked_put(server, "k") + body + refused) * 40_000, 0
+    with connect(server.address) as connection, connection.makefile("rb") as answers:
+        sender = threading.Thread(target=send_until_closed, args=[connection, requests])
+        sender.start()
+        for status in [b"200", b"400"] * 100:
+            assert read_status(answers) == status
+            most = max(most, metric(server, "held_bytes"))
+        connection.shutdown(socket.SHUT_RDWR)
+        sender.join()
+    assert most < 2 * MIB
+
+
+def test_uploads_behind_downloads_do_not_wait_for_ever(server):
+    assert LightClient(server.address[1]).request("PUT", "/input/large", body=bytes(4 * MIB)).status == 200
+    upload = chunked_put(server, "k") + b"50000\r\n" + bytes(0x50000) + b"\r\n0\r\n\r\n"
+    requests = (signed_get(server, "/input/large") + upload) * 4
+
+    def ends_well(_):
+        with connect(server.address) as connection, connection.makefile("rb") as answers:
+            threading.Thread(target=send_until_closed, args=[connection, requests]).start()
+            try:
+                return {read_status(answers) for _ in range(8)} == {b"200"}
+            except (IndexError, ConnectionError):
+                return False
+
+    with ThreadPoolExecutor(40) as pool:
+        ended_well = list(pool.map(ends_well, range(40)))
+    assert any(ended_well)
+    assert LightClient(server.address[1]).request("GET", "/input/large").body == bytes(4 * MIB)

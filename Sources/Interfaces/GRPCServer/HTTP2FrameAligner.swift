@@ -4,14 +4,12 @@ import NIOCore
 ///
 /// The parser of swift-nio-http2 1.46 drops what it has read only when its input ends there, or within a DATA frame. Without this,
 /// a client whose writes never do could have it keep all that it sends.
-final class HTTP2FrameAligner: ChannelDuplexHandler {
+final class HTTP2FrameAligner: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
-    typealias OutboundIn = IOData
 
     private var ends = HTTP2FrameEnds()
-    /// From then on, input is dropped. It goes on arriving while the connection lingers or TLS shuts down, and a parser that has
-    /// failed would keep all of it.
+    /// Input is dropped after our last GOAWAY. A parser that fails then does not end the connection, and would keep all of it.
     var isClosing = false
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -22,11 +20,6 @@ final class HTTP2FrameAligner: ChannelDuplexHandler {
             context.fireChannelRead(wrapInboundOut(frames))
         }
         context.fireChannelRead(wrapInboundOut(bytes))
-    }
-
-    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
-        if mode == .all { isClosing = true }
-        context.close(mode: mode, promise: promise)
     }
 }
 

@@ -48,7 +48,7 @@ extension HTTPConnection {
     func checkTimeouts(now: NIODeadline) {
         // What is held for a client that finds no room is what keeps its other requests waiting.
         let isHurried = !share.hasRoom(for: .piece)
-        if isReadTooSlowly(now: now, isHurried: isHurried) {
+        if isReadTooSlowly(now: now, isHurried: isHurried) || isHurried && waitsBehindBacklog(now: now) {
             loop.counters.timeouts.increment()
             closeNow()
             return
@@ -91,6 +91,12 @@ extension HTTPConnection {
         case .closed:
             break
         }
+    }
+
+    /// Pipelined requests hold room until the response before them is complete. Enough of them would keep all responses waiting.
+    private func waitsBehindBacklog(now: NIODeadline) -> Bool {
+        exchange.writer != nil && input.heldByteCount > 0 && input.unsentByteCount == 0
+            && now - exchange.pieceStart >= TimeAmount(server.timeouts.sendWindow / server.timeouts.hurriedWindowDivisor)
     }
 
     /// The client reads less than the least rate of what waits for it.
