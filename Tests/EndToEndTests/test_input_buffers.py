@@ -104,15 +104,14 @@ def test_uploads_behind_downloads_do_not_wait_for_ever(server):
     upload = chunked_put(server, "k") + b"50000\r\n" + bytes(0x50000) + b"\r\n0\r\n\r\n"
     requests = (signed_get(server, "/input/large") + upload) * 4
 
-    def ends_well(_):
+    def read_until_closed(_):
         with connect(server.address) as connection, connection.makefile("rb") as answers:
             threading.Thread(target=send_until_closed, args=[connection, requests]).start()
-            try:
-                return {read_status(answers) for _ in range(8)} == {b"200"}
-            except (IndexError, ConnectionError):
-                return False
+            # The node may close the connection, but a timeout of ours fails the test.
+            with contextlib.suppress(IndexError, ConnectionError):
+                for _ in range(8):
+                    assert read_status(answers) == b"200"
 
     with ThreadPoolExecutor(40) as pool:
-        ended_well = list(pool.map(ends_well, range(40)))
-    assert any(ended_well)
+        list(pool.map(read_until_closed, range(40)))
     assert LightClient(server.address[1]).request("GET", "/input/large").body == bytes(4 * MIB)
