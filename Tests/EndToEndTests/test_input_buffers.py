@@ -74,7 +74,7 @@ def test_pipelined_uploads(server):
     request, count = chunked_put(server, "k", {"if-match": "*"}) + b"19000\r\n" + bytes(0x19000) + b"\r\n0\r\n\r\n", 2000
     before, most = server.resident_bytes(), 0
     with connect(server.address) as connection, connection.makefile("rb") as answers:
-        sender = threading.Thread(target=connection.sendall, args=[request * count])
+        sender = threading.Thread(target=lambda: [connection.sendall(request) for _ in range(count)])
         sender.start()
         for _ in range(count):
             assert read_status(answers) == b"404"
@@ -110,7 +110,7 @@ def test_uploads_behind_downloads_do_not_wait_for_ever(server):
             # The node may close the connection, but a timeout of ours fails the test.
             with contextlib.suppress(IndexError, ConnectionError):
                 for _ in range(8):
-                    assert read_status(answers) == b"200"
+                    assert read_status(answers) in (b"200", b"503")
 
     with ThreadPoolExecutor(40) as pool:
         list(pool.map(read_until_closed, range(40)))

@@ -94,8 +94,9 @@ extension HTTPConnection {
     }
 
     /// Pipelined requests hold room until the response before them is complete. Enough of them would keep all responses waiting.
+    /// A few small ones are not worth closing for.
     private func waitsBehindBacklog(now: NIODeadline) -> Bool {
-        exchange.writer != nil && input.heldByteCount > 0 && input.unsentByteCount == 0
+        exchange.writer != nil && input.heldByteCount > 4 << 10 && input.unsentByteCount == 0
             && now - exchange.pieceStart >= TimeAmount(server.timeouts.sendWindow / server.timeouts.hurriedWindowDivisor)
     }
 
