@@ -43,11 +43,46 @@ def send_until_closed(connection, data):
         connection.sendall(data)
 
 
+def connect_http2(server):
+    connection = connect(("127.0.0.1", int(server.grpc_address.rpartition(":")[2])))
+    connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+    return connection
+
+
+def read_frame(frames, kind):
+    """The payload of the next frame of that kind."""
+    while True:
+        header = frames.read(9)
+        payload = frames.read(int.from_bytes(header[:3]))
+        if header[3] == kind:
+            return payload
+
+
+def test_http2_error_after_the_last_goaway(server):
+    settings, ping, goaway = 4, 6, 7
+    before, most = server.resident_bytes(), 0
+    with connect_http2(server) as connection, connection.makefile("rb") as frames:
+        # The server's own, and its acknowledgement of ours.
+        for _ in range(2):
+            read_frame(frames, settings)
+        server.process.terminate()
+        connection.sendall(b"\0\0\x08\6\1\0\0\0\0" + read_frame(frames, ping))
+        read_frame(frames, goaway)
+        # CONTINUATION without HEADERS. The server goes away two seconds later.
+        connection.sendall(b"\0\0\0\x09\4\0\0\0\1")
+        with contextlib.suppress(OSError, AssertionError):
+            for _ in range(200):
+                connection.sendall(bytes(MIB))
+                most = max(most, server.resident_bytes() - before)
+    assert most < 40 * MIB
+    assert server.process.wait(60) == 0
+
+
 def test_http2_frames_that_end_within_a_write(server):
     before = server.resident_bytes()
     ignored = (16_384).to_bytes(3) + b"\xf0" + bytes(5 + 16_384)
-    with connect(("127.0.0.1", int(server.grpc_address.rpartition(":")[2]))) as connection:
-        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0" + ignored[:1])
+    with connect_http2(server) as connection:
+        connection.sendall(ignored[:1])
         for _ in range(12_000):
             connection.sendall(ignored[1:] + ignored[:1])
         assert server.resident_bytes() - before < 40 * MIB
