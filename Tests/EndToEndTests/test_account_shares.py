@@ -136,6 +136,12 @@ def test_open_uploads_with_large_first_messages(start, method):
     assert_all_comes_back(server)
 
 
+def test_one_first_message_cannot_overdraw_the_pool(start):
+    first = messages.UploadPartRequest(target={"external": {"description": bytes(13 * MIB)}})
+    with pytest.raises(grpc.RpcError, match="first message is too large"):
+        Store(start().grpc_address).UploadPart(iter([first]))
+
+
 def test_large_keep_alives_count_but_go_on_in_a_full_share(start):
     server, requests = start(), queue.SimpleQueue()
     answers = Store(server.grpc_address).KeepAlive(iter(requests.get, None))

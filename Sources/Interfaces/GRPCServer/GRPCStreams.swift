@@ -20,7 +20,10 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
     package func nextToKeep() async throws(GRPCStatus) -> Request? {
         guard let bytes = try await stream.next() else { return nil }
         let (message, fieldCount) = try decode(bytes)
-        try await keep(GRPCCall.decodedByteCount(of: bytes, fieldCount: fieldCount))
+        let byteCount = GRPCCall.decodedByteCount(of: bytes, fieldCount: fieldCount)
+        // More would overdraw the smallest pool so far that other accounts find no room.
+        guard byteCount <= 7 << 20 else { throw GRPCStatus(.invalidArgument, "The first message is too large.") }
+        try await keep(byteCount)
         return message
     }
 
