@@ -198,6 +198,22 @@ def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, o
         outside.proxy.close()
 
 
+def test_garbage_is_collected_although_every_bulk_deletion_times_out(own_cluster, outside):
+    extra = stores_section(outside.settings(keep_days=1, timeout_seconds=5)) + "lifecycle: {day_seconds: 1}\n"
+    node = own_cluster(1, storage={"cache_bytes": 0}, extra=extra).start().nodes[0]
+    assert put(node, "/bucket", b"").status == 200
+    place(node, "bucket", "far")
+    kept = put_outside(node, outside, "/bucket/kept", BODY)
+    assert len(put_outside(node, outside, "/bucket/doomed", TWO_SEGMENTS)) >= 2
+
+    with outside.proxy.fault("slow", "POST", "delete", content=b"/bodies/") as deletion:
+        assert node.client().request("DELETE", "/bucket/doomed").status == 204
+        wait_until(lambda: ask(node, "GET", "/stores")[1]["stores"][0]["live"]["copies"] == 1, 60, "the copy is released")
+        wait_until(lambda: not ask(node, "GET", "/stores")[1]["stores"][0]["released"]["copies"], 60, "the copy is forgotten")
+        assert deletion.hits and set(outside.segments()) <= set(kept)
+    assert get(node, "/bucket/kept").body == BODY
+
+
 def test_two_clusters_that_share_a_bucket_collect_only_their_own_garbage(own_cluster, outside):
     extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
     # They have the same node id, the same names and the same history.

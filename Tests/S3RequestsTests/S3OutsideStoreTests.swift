@@ -8,12 +8,12 @@ import Testing
 
 extension AnsweringServer {
     /// - Parameter body: gets a store with the prefix `our/`.
-    fileprivate static func run(_ script: @escaping Script, body: (S3OutsideStore, AnsweringServer) async throws -> Void)
-        async throws
-    {
+    fileprivate static func run(
+        timeoutSeconds: Int64 = 600, _ script: @escaping Script, body: (S3OutsideStore, AnsweringServer) async throws -> Void
+    ) async throws {
         try await serve(script) { url, server in
             let client = try await S3Client(ServiceURL(url), region: "r", accessKey: "a", secretKey: "s", authorityFile: nil)
-            try await body(S3OutsideStore(client, bucket: "bucket", prefix: "/our", timeoutSeconds: 600), server)
+            try await body(S3OutsideStore(client, bucket: "bucket", prefix: "/our", timeoutSeconds: timeoutSeconds), server)
         }
     }
 
@@ -128,6 +128,25 @@ struct S3OutsideStoreTests {
             let gone = try await store.delete(["a", "b"])
             #expect(gone == ["a", "b"])
             #expect(server.requests.filter { $0.method == .DELETE }.map(\.uri) == ["/bucket/our/a", "/bucket/our/b"])
+        }
+    }
+
+    @Test("Keys are deleted one by one if a proxy gives up on their batch")
+    func slowBatch() async throws {
+        try await AnsweringServer.run({ request, _ in Answer(status: request.head.method == .POST ? 504 : 204) }) {
+            store, server in
+            let gone = try await store.delete(["a", "b"])
+            #expect(gone == ["a", "b"])
+            #expect(server.requests.filter { $0.method == .DELETE }.map(\.uri) == ["/bucket/our/a", "/bucket/our/b"])
+        }
+    }
+
+    @Test("A silent server gets one batch and one single deletion, and nothing counts as deleted")
+    func silentDeletion() async throws {
+        try await AnsweringServer.run(timeoutSeconds: 2, { _, _ in nil }) { store, server in
+            let error = await #expect(throws: OutsideStoreError.self) { try await store.delete((0..<600).map { "\($0)" }) }
+            #expect(error?.kind == .slow)
+            #expect(server.requests.map(\.method) == [.POST, .DELETE])
         }
     }
 

@@ -37,7 +37,7 @@ extension OutsideStoreError {
 
     private static func kind(of failure: S3Failure) -> Kind {
         let (status, code) = (failure.status, failure.code)
-        if failure.isTimeout || status == 408 || status == 504 || code == "RequestTimeout" { return .slow }
+        if failure.isSlow { return .slow }
         if status == 429 || S3Failure.throttlingCodes.contains(code) { return .throttled }
         // Garage and Backblaze tell their limits from other refusals only by the message.
         let refusal = status == 403 ? failure.description.lowercased() : ""

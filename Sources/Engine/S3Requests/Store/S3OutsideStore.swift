@@ -173,8 +173,8 @@ package struct S3OutsideStore: OutsideStore {
         let result: XMLElement
         do {
             result = try await retrying(with: client.backoff) { try await client.document("DeleteResult", request) }
-        } catch let failure as S3Failure where failure.code == "NotImplemented" {
-            // That is Google's answer.
+        } catch let failure as S3Failure where failure.code == "NotImplemented" || failure.isSlow {
+            // Google has no bulk deletion. A batch that takes too long would do so in every round, and hold up all later ones.
             return try await delete(oneByOne: keys)
         }
         // Garage reports a key that did not exist as an error.
