@@ -18,7 +18,8 @@ def start(own_cluster, outside):
     """Starts a cluster that collects after a second, and returns its first node."""
 
     def start(count=1, engine=None, extra=None):
-        extra = extra or stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+        # After a timeout, single deletions would get past a fault that holds their batch.
+        extra = extra or stores_section(outside.settings(keep_days=1, timeout_seconds=600)) + "lifecycle: {day_seconds: 1}\n"
         cluster = own_cluster(count, extra=extra, storage={"cache_bytes": 0})
         node = cluster.nodes[0]
         if engine:

@@ -17,7 +17,7 @@ def start(own_sites, outside):
     """Starts a voter, and a learner in the given site, which collect after a second."""
 
     def start(site):
-        extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
+        extra = stores_section(outside.settings(keep_days=1, timeout_seconds=600)) + "lifecycle: {day_seconds: 1}\n"
         cluster = own_sites({"default" if site == "default" else "east": 1}, standby={site: 1}, extra=extra, storage={"cache_bytes": 0}).start()
         old, new = cluster.nodes
         assert request(old, "PUT", "/far").status == 200
@@ -73,7 +73,7 @@ def leave_uncommitted_entries(leader):
 
 def diverge(own_cluster, outside):
     """The old nodes delete "shared" at an index where the new one has another entry. Only the old ones are running."""
-    extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 10}\n"
+    extra = stores_section(outside.settings(keep_days=1, timeout_seconds=600)) + "lifecycle: {day_seconds: 10}\n"
     cluster = own_cluster(3, extra=extra, storage={"cache_bytes": 0}, raft={"election_timeout_ms": 3000}).start()
     new = cluster.wait_for_leader()
     old = [node for node in cluster.nodes if node is not new]

@@ -141,6 +141,19 @@ struct S3OutsideStoreTests {
         }
     }
 
+    @Test("Single deletions go on to the end of the call, and those before a lasting failure are confirmed")
+    func failureAmongSingleDeletions() async throws {
+        try await AnsweringServer.run({ request, _ in
+            request.head.method == .POST ? Answer(status: 504) : Answer(status: request.head.uri.hasSuffix("/300") ? 500 : 204)
+        }) { store, server in
+            let keys = (0..<600).map { "\($0)" }
+            let gone = try await store.delete(keys)
+            #expect(gone == Set(keys[..<300]))
+            #expect(server.requests.drop { $0.method == .POST }.allSatisfy { $0.method == .DELETE })
+            #expect(server.requests.last?.uri == "/bucket/our/300")
+        }
+    }
+
     @Test("A silent server gets one batch and one single deletion, and nothing counts as deleted")
     func silentDeletion() async throws {
         try await AnsweringServer.run(timeoutSeconds: 2, { _, _ in nil }) { store, server in

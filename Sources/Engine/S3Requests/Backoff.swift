@@ -12,7 +12,7 @@ package struct Backoff: Sendable {
         return backoff
     }
 
-    /// A segment that fails after a long transfer is sent again, but nobody sits through a second timeout.
+    /// A segment that fails after a long transfer is sent again, but a request that has timed out is not.
     package static func outsideStore(timeout: Duration) -> Backoff {
         var backoff = Backoff(afterFault: .seconds(2), whileThrottled: .seconds(5), countsAttempts: false)
         backoff.stepMax = .seconds(1)

@@ -67,7 +67,7 @@ package struct S3Failure: Error, CustomStringConvertible {
     /// The server asks for fewer requests. The answer to a HEAD has no code, so the status alone must count too.
     package var isThrottled: Bool { status == 429 || status == 503 || Self.throttlingCodes.contains(code) }
 
-    /// We, the server or a proxy gave up waiting.
+    /// The request timed out here, at the server or at a proxy.
     var isSlow: Bool { isTimeout || status == 408 || status == 504 || code == "RequestTimeout" }
 
     /// R2 or Google protects this one object from being deleted or replaced.

@@ -129,8 +129,17 @@ package struct S3OutsideStore: OutsideStore {
         try await client.classifying { () async throws -> Set<String> in
             var gone: Set<String> = []
             var failure: (any Error)?
+            var usesBulk = true
             for start in stride(from: 0, to: keys.count, by: Self.deletionCountMax) {
-                do { gone.formUnion(try await delete(batch: keys[start...].prefix(Self.deletionCountMax))) } catch {
+                let batch = keys[start...].prefix(Self.deletionCountMax)
+                do {
+                    if usesBulk, let confirmed = try await delete(batch: batch) {
+                        gone.formUnion(confirmed)
+                    } else {
+                        usesBulk = false
+                        try await delete(oneByOne: batch, addingTo: &gone)
+                    }
+                } catch {
                     failure = error
                     // Keys that cannot be deleted must not hold up the others, but a server that is down gets no more requests.
                     guard (error as? S3Failure)?.isTransient == false else { break }
@@ -149,20 +158,19 @@ package struct S3OutsideStore: OutsideStore {
         } catch let failure as S3Failure where failure.code == "NoSuchKey" {}
     }
 
-    private func delete(oneByOne keys: ArraySlice<String>) async throws -> [String] {
-        var gone: [String] = []
+    private func delete(oneByOne keys: ArraySlice<String>, addingTo gone: inout Set<String>) async throws {
         var refusal: S3Failure?
         for key in keys {
             do {
                 try await delete(key: key)
-                gone.append(key)
+                gone.insert(key)
             } catch let failure as S3Failure where failure.isRetained { refusal = failure }
         }
-        if gone.isEmpty, let refusal { throw refusal }
-        return gone
+        if let refusal { throw refusal }
     }
 
-    private func delete(batch keys: ArraySlice<String>) async throws -> [String] {
+    /// - Returns: nil if the keys must be deleted one by one.
+    private func delete(batch keys: ArraySlice<String>) async throws -> [String]? {
         let objects = keys.map { key in
             let text = (root + key).replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
             return "<Object><Key>\(text)</Key></Object>"
@@ -175,7 +183,7 @@ package struct S3OutsideStore: OutsideStore {
             result = try await retrying(with: client.backoff) { try await client.document("DeleteResult", request) }
         } catch let failure as S3Failure where failure.code == "NotImplemented" || failure.isSlow {
             // Google has no bulk deletion. A batch that takes too long would do so in every round, and hold up all later ones.
-            return try await delete(oneByOne: keys)
+            return nil
         }
         // Garage reports a key that did not exist as an error.
         let confirmed = result.children.filter { $0.name == "Deleted" || $0.value("Code") == "NoSuchKey" }
