@@ -138,8 +138,11 @@ def test_open_uploads_with_large_first_messages(start, method):
 
 def test_one_first_message_cannot_overdraw_the_pool(start):
     first = messages.UploadPartRequest(target={"external": {"description": bytes(13 * MIB)}})
-    with pytest.raises(grpc.RpcError, match="first message is too large"):
-        Store(start().grpc_address).UploadPart(iter([first]))
+    server = start()
+    with pytest.raises(grpc.RpcError, match="first message is too large") as refusal:
+        Store(server.grpc_address).UploadPart(iter([first]))
+    assert refusal.value.code() == grpc.StatusCode.INVALID_ARGUMENT
+    assert_all_comes_back(server)
 
 
 def test_large_keep_alives_count_but_go_on_in_a_full_share(start):
