@@ -178,7 +178,7 @@ def test_most_of_a_store_is_deleted_only_after_a_confirmation(start, outside):
     assert outside_metric(node, "unconfirmed_deletions") == len(outside.segments()) == 1000
     assert rustfs_admin("store", "confirm-deletion", "far", "--yes", node=node).code == 0
     wait_until(lambda: outside_metric(node, "unconfirmed_deletions") == 0, 120, lambda: stores(node))
-    assert not outside.readable("/bodies/")
+    assert not outside.segments()
 
 
 @pytest.mark.long
@@ -275,7 +275,7 @@ def test_late_segments_and_the_remains_of_a_check_do_not_stay(start, outside):
     assert rustfs_admin("store", "sweep", "far", node=node).code == 64
     assert late in outside.segments()
     assert rustfs_admin("store", "sweep", "far", "--yes", node=node).code == 0
-    assert outside.readable("/bodies/") == kept
+    assert list(outside.segments()) == kept
 
 
 def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):

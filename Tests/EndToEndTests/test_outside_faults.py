@@ -159,10 +159,10 @@ def test_a_claim_is_dropped_in_the_stores_that_work(nodes, stores, tmp_path):
     assert stores["hasty"].keys(claim)
     with stores["far"].proxy.fault("denied"):
         done = rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1])
-    assert stores["far"].readable(claim) and not stores["hasty"].readable(claim)
+    assert stores["far"].keys(claim) and not stores["hasty"].keys(claim)
     assert done.code != 0 and "may remain in far" in done.err and "InvalidAccessKeyId" in done.err, done
     assert rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1]).code == 0
-    assert not stores["far"].readable(claim)
+    assert not stores["far"].keys(claim)
 
 
 def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, outside):

@@ -109,7 +109,7 @@ def test_the_old_cluster_spares_a_body_that_it_released_within_the_promoted_tail
         for key in claim:
             outside.delete(key)
         if keeper == "renewal":
-            wait_until(lambda: outside.readable(name + ".accepted"), 60, lambda: stores(new))
+            wait_until(lambda: outside.keys(name + ".accepted"), 60, lambda: stores(new))
             new.stop()
 
     cluster.wait_until_ready(nodes=[node.start() for node in old])
@@ -245,4 +245,4 @@ def test_a_reinstated_cluster_keeps_the_bodies_of_one_that_could_not_claim_them(
     for key in ("early", "live"):
         assert request(new, "GET", f"/far/{key}").status == 200
     cluster.run("store", "drop-claim", name, "--yes", node=new)
-    assert not outside.readable(name + ".")
+    assert not outside.keys(name + ".")

@@ -42,18 +42,18 @@ class OutsideBucket:
     def keys(self, part=""):
         """The size of each object whose key contains `part`."""
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
-        return dict(sorted((entry["Key"], entry["Size"]) for page in pages for entry in page.get("Contents", []) if part in entry["Key"]))
+        listed = sorted((entry["Key"], entry["Size"]) for page in pages for entry in page.get("Contents", []) if part in entry["Key"])
+        # Garage lists a deleted key until all of its replicas have heard of the deletion.
+        return {key: size for key, size in listed if self.kind != "garage" or self.exists(key)}
 
-    def readable(self, part):
-        """The listed keys that also exist. Garage lists a deleted key until all of its replicas have heard of the deletion."""
-        found = []
-        for key in self.keys(part):
-            try:
-                self.get(key)
-            except self.s3.exceptions.NoSuchKey:
-                continue
-            found.append(key)
-        return found
+    def exists(self, key):
+        try:
+            self.s3.head_object(Bucket=self.bucket, Key=key)
+        except self.s3.exceptions.ClientError as error:
+            if error.response["ResponseMetadata"]["HTTPStatusCode"] != 404:
+                raise
+            return False
+        return True
 
     def segments(self):
         return self.keys("/bodies/")
