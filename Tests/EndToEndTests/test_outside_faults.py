@@ -165,6 +165,19 @@ def test_a_claim_is_dropped_in_the_stores_that_work(nodes, stores, tmp_path):
     assert not stores["far"].keys(claim)
 
 
+@pytest.mark.parametrize("kind", ["slow", "down"])
+def test_dropping_a_clusters_claim_fails_if_a_deletion_got_no_answer(nodes, stores, kind):
+    hasty, lineage = stores["hasty"], os.urandom(16).hex()
+    claim = f"cluster-{lineage}"
+    hasty.put(f"{lineage}/claims/{0:016}-{lineage}-{claim}.asked", b"")
+    with hasty.proxy.fault(kind, "DELETE", claim, times=1):
+        done = rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1])
+        assert done.code != 0 and "may remain in hasty or vanish later" in done.err, done
+        assert hasty.keys(claim)
+        assert rustfs_admin("store", "drop-claim", claim, "--yes", node=nodes[1]).code == 0
+        assert not hasty.keys(claim)
+
+
 def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, outside):
     uploads, piece = 24, bytes(MIB)
     extra = stores_section(outside.settings(timeout_seconds=600)) + f"storage: {{upload_buffer_bytes: {32 * MIB}}}\n"

@@ -176,14 +176,16 @@ package final class OutsideCollector: Sendable {
         }
     }
 
-    private func perform<Value>(_ steps: OutsideSteps<Value>, in store: String) async throws(EngineError) -> Value {
+    private func perform<Value>(_ steps: OutsideSteps<Value>, in store: String, deletesOnce: Bool = false)
+        async throws(EngineError) -> Value
+    {
         // Looking at claims must not register a store, and one that is not registered has no marker.
         var client = settings.stores.first { $0.name == store }?.client
         if try engine.publication.view().outside?[store: store] != nil {
             client = try await engine.verifiedStore(store, afresh: true)
             try await engine.outside.verifyStamp(of: engine.outside.store(named: store), afresh: true)
         }
-        return try await steps.run(in: client, named: store, on: engine)
+        return try await steps.run(in: client, named: store, on: engine, deletesOnce: deletesOnce)
     }
 
     // MARK: For the operator
@@ -243,8 +245,9 @@ package final class OutsideCollector: Sendable {
         let check = DropCheck(
             of: name, by: try await engine.view(.linearizable).outside?.lineage, now: engine.time.now,
             hourMilliseconds: hourMilliseconds, retryMilliseconds: retryMilliseconds)
+        let isCluster = OutsideClaim.cluster(named: name) != nil
         // A store that cannot be asked may be the only one to show that the cluster is running.
-        if OutsideClaim.cluster(named: name) != nil {
+        if isCluster {
             do throws(EngineError) {
                 for store in settings.stores { try await perform(check.steps(in: store.name), in: store.name) }
             } catch {
@@ -257,9 +260,12 @@ package final class OutsideCollector: Sendable {
             do throws(EngineError) {
                 count += try await dropOwedClaims(named: name, in: store)
                 if try await isWipedAndUnused(store) { continue }
-                count += try await perform(OutsideClaim.drop(name), in: store)
+                // A cluster takes its claim again under the same keys, so a late attempt would remove the new one.
+                count += try await perform(OutsideClaim.drop(name), in: store, deletesOnce: isCluster)
             } catch {
-                failures.append("the claim may remain in \(store), so repeat this once that store works: \(error.detail)")
+                failures.append(
+                    "the claim may remain in \(store) or vanish later, so do not rely on it, and repeat this once that store works: \(error.detail)"
+                )
             }
         }
         guard failures.isEmpty else { throw EngineError(.outsideStore, failures.joined(separator: "; ")) }

@@ -8,9 +8,9 @@ extension OutsideSteps {
         try await run(in: store, named: name, on: nil)
     }
 
-    func run(in store: (any OutsideStore)?, named name: String, on engine: (any CoordinatedEngine)?) async throws(EngineError)
-        -> Value
-    {
+    func run(
+        in store: (any OutsideStore)?, named name: String, on engine: (any CoordinatedEngine)?, deletesOnce: Bool = false
+    ) async throws(EngineError) -> Value {
         var steps = self
         while true {
             WorkerContext.current?.advance()
@@ -25,14 +25,14 @@ extension OutsideSteps {
                 steps = next(try await engine.writeUntilCancelled(change))
             case .put, .list, .exists, .delete:
                 guard let store else { preconditionFailure("these steps need a store") }
-                do throws(OutsideStoreError) { steps = try await steps.ask(store) } catch {
+                do throws(OutsideStoreError) { steps = try await steps.ask(store, deletesOnce: deletesOnce) } catch {
                     throw EngineError(error, store: name)
                 }
             }
         }
     }
 
-    private func ask(_ store: any OutsideStore) async throws(OutsideStoreError) -> OutsideSteps<Value> {
+    private func ask(_ store: any OutsideStore, deletesOnce: Bool) async throws(OutsideStoreError) -> OutsideSteps<Value> {
         switch self {
         case .put(let key, let next):
             try await store.put(key, ByteBuffer())
@@ -46,7 +46,7 @@ extension OutsideSteps {
                 return next(false)
             }
             return next(true)
-        case .delete(let keys, let next): return next(try await store.delete(keys))
+        case .delete(let keys, let next): return next(try await deletesOnce ? store.deleteOnce(keys) : store.delete(keys))
         case .done, .refused, .read, .write: return self
         }
     }

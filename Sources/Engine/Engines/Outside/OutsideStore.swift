@@ -15,6 +15,8 @@ package protocol OutsideStore: Sendable {
     func list(prefix: String, after key: String?) async throws(OutsideStoreError) -> OutsidePage
     /// - Returns: the keys that the store has confirmed to be gone, including those that never existed.
     func delete(_ keys: [String]) async throws(OutsideStoreError) -> Set<String>
+    /// Like `delete`, but without a retry, whose success would hide an earlier attempt that may still arrive.
+    func deleteOnce(_ keys: [String]) async throws(OutsideStoreError) -> Set<String>
 
     /// The same store with two keys to a page, so that a check sees truncated listings.
     var withShortPages: any OutsideStore { get }
@@ -28,6 +30,7 @@ extension OutsideStore {
     package var location: String { "the bucket" }
     package var withShortPages: any OutsideStore { self }
 
+    package func deleteOnce(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> { try await delete(keys) }
     package func checkUploads() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] { [] }
     package func checkBucket() async throws(OutsideStoreError) -> [OutsideStoreCheck.Finding] { [] }
 }

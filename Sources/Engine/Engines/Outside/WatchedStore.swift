@@ -234,6 +234,10 @@ final class WatchedStore: OutsideStore {
         try await measure(.delete) { () async throws(OutsideStoreError) in try await client.delete(keys) }
     }
 
+    func deleteOnce(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> {
+        try await measure(.delete) { () async throws(OutsideStoreError) in try await client.deleteOnce(keys) }
+    }
+
     private func measure<Value>(
         _ operation: Operation, byteCount: Int = 0, _ request: () async throws(OutsideStoreError) -> Value
     ) async throws(OutsideStoreError) -> Value {

@@ -150,10 +150,18 @@ package struct S3OutsideStore: OutsideStore {
         }
     }
 
+    package func deleteOnce(_ keys: [String]) async throws(OutsideStoreError) -> Set<String> {
+        try await client.classifying { () async throws -> Set<String> in
+            // A batch would need a fallback, which is a second attempt.
+            for key in keys { try await delete(key: key) }
+            return Set(keys)
+        }
+    }
+
     private func delete(key: String) async throws {
         let request = S3Client.Request(method: .DELETE, bucket: bucket, key: try ObjectKey(Array((root + key).utf8)))
         do {
-            let answer = try await retrying(with: client.backoff) { try await client.send(request) }
+            let answer = try await client.send(request)
             guard answer.body.isEmpty else { throw S3Failure("the response does not confirm the deletion") }
         } catch let failure as S3Failure where failure.code == "NoSuchKey" {}
     }
@@ -162,7 +170,7 @@ package struct S3OutsideStore: OutsideStore {
         var refusal: S3Failure?
         for key in keys {
             do {
-                try await delete(key: key)
+                try await retrying(with: client.backoff) { try await delete(key: key) }
                 gone.insert(key)
             } catch let failure as S3Failure where failure.isRetained { refusal = failure }
         }
