@@ -146,6 +146,12 @@ def test_every_dependency_has_its_version_and_licence(deb, tarball, image, scrat
             assert version and "copyright" in licences.split(f"==== {name} {version} ====")[1].split("\n==== ")[0]
 
 
+def test_the_links_of_the_readme_work(deb, tarball):
+    for folder in tarball, deb / "usr/share/doc/rustfs-metadata":
+        links = re.findall(r"\]\(([^):#]+)[)#]", (folder / "README.md").read_text())
+        assert links and [link for link in links if not (folder / link).exists()] == []
+
+
 def test_configure_cluster_rejects_bad_hosts_and_never_replaces_secrets(tarball, tmp_path):
     configure = Machine(tarball / "configure-cluster", tmp_path / "cluster", "a.test", "b.test")
     for hosts, cause in ([], "Usage"), (["A.test"], "twice"), (["c.test:7000"], "not a host name"), (["1.2.3.999"], "1.2.3.999"):
