@@ -298,9 +298,8 @@ let package = Package(
         tests(
             "Tests/HTTP1ServerTests",
             [
-                "Addresses", "HTTP1Server", "RequestLog", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore", "NIOHTTP1",
-                "NIOPosix",
-                "NIOSSL",
+                "Addresses", "HTTP1Server", "RequestLog", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore",
+                "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOSSL",
             ]),
         tests("Tests/IAMTests", ["AccessPolicy", "IAM"]),
         tests(

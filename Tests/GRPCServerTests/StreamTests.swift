@@ -2,6 +2,7 @@ import GRPCServer
 import NIOCore
 import NIOHTTP2
 import NIOPosix
+import ServerTestKit
 import SwiftProtobuf
 import Testing
 
@@ -63,6 +64,32 @@ import Testing
             #expect(try await client.call("/test.Test/Echo", "x").texts == ["x"])
             client.write(.windowUpdate(windowSizeIncrement: 10 << 20), on: id)
             #expect(try await client.answer(to: id).texts.count == 1000)
+            try await client.close()
+        }
+    }
+
+    @Test("Small messages that wait for a client are joined, and come when it reads")
+    func joinsWaitingMessages() async throws {
+        let (written, ended) = (Counter(), Counter())
+        let method = GRPCMethod.serverStream { (_: Text, _, writer) in
+            try await writer.write(Text(String(repeating: "x", count: 70_000)))
+            for number in 0..<100 {
+                try await Task.sleep(for: .milliseconds(1))
+                try await writer.write(Text("\(number)"))
+                written.increment()
+            }
+            try await sleepUntilCancelled(ended)
+        }
+        try await withServer({ _ in }, ["Drip": method]) { _, port in
+            let client = try await TestClient(port: port, readsByItself: false)
+            let id = client.open("/test.Test/Drip")
+            try client.send(TestClient.framed(""), on: id, endStream: true)
+            try await waitUntil { written.count == 100 }
+            for stream in [id, .rootStream] { client.write(.windowUpdate(windowSizeIncrement: 1 << 20), on: stream) }
+            var frameCount = 0
+            while client.answers[id]?.messages.count != 101, await client.receive() { frameCount += 1 }
+            #expect(try client.answers[id]?.texts.dropFirst() == (0..<100).map { "\($0)" }[...])
+            #expect(frameCount < 30)
             try await client.close()
         }
     }

@@ -46,7 +46,12 @@ extension MetadataService {
         var turn = message.withBodies ? nil : Turn(prefix: message.contenderPrefix)
         var unsent = ByteBuffer()
         let publication = coordinator.engine.publication
+        var countedByteCount = 0
         while true {
+            if watcher.keptByteCount > countedByteCount {
+                countedByteCount = watcher.keptByteCount
+                try await writer.keep(countedByteCount)
+            }
             // How a bucket has gone is told first: that is among the changes that are read after it was missed.
             // What other watchers have read may be older than that.
             let missing = watcher.missingBucket
@@ -178,6 +183,9 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
             throw .invalid("unknown change kind")
         }
     }
+
+    /// Roughly, for the decisions about all its buckets.
+    var keptByteCount: Int { requests.count * (3 << 10) }
 
     /// Whether the last decision holds for the newest state of this node.
     var isAdmitted: Bool {

@@ -40,10 +40,11 @@ final class GRPCCall: @unchecked Sendable {
     var hasInputEnded = false
     /// What the client may still send; nil: not known yet.
     var inputWindow: Int?
-    /// Of a message that is longer than the stream's window.
+    /// Of messages that are longer than the stream's window: the one that the handler has, and the next.
     var reservedByteCount = 0 { didSet { share.messages.hold(reservedByteCount - oldValue) } }
-    /// The handler has it.
-    var hasReadReserved = false
+    /// The part of that for the handler's message.
+    var readByteCount = 0
+    var hasRoomForNext: Bool { reservedByteCount > readByteCount }
 
     // MARK: To the client
 
@@ -52,6 +53,8 @@ final class GRPCCall: @unchecked Sendable {
     var output = ByteBuffer()
     /// With those of `output`.
     var unsentByteCount = 0 { didSet { countBuffers() } }
+    /// Each waiting frame takes memory of its own, so small messages are joined while earlier ones wait for the client.
+    var holdsOutputBack: Bool { output.readableBytes < min(unsentByteCount, 4 << 10) }
     /// When some of them left last, or the first came.
     var lastSent = NIODeadline.uptimeNanoseconds(0)
 
@@ -74,6 +77,7 @@ final class GRPCCall: @unchecked Sendable {
     /// The decoded messages of a stream that `openByteCount` covers.
     var countedMessageByteCount = 0
     /// Of a unary call: what making its response may take, and then the response, which stays in memory until all of it has left.
+    /// Of a stream: its largest output since all had left, for the same reason.
     var answerByteCount = 0 { didSet { countBuffers() } }
     var isQueued = false
     private var bufferByteCount = 0

@@ -122,7 +122,7 @@ extension GRPCConnection {
 
     private func addLevel(of call: GRPCCall, to trailers: inout HPACKHeaders) {
         guard let level = call.context.notes.withFacts({ $0.level }) else { return }
-        trailers.add(name: AnsweredLevel.header, value: level.answer())
+        trailers.add(name: AnsweredLevel.header, value: level.answer(), indexing: .nonIndexable)
     }
 
     private func writeHeaders(of call: GRPCCall) {
@@ -243,8 +243,8 @@ extension GRPCConnection {
             call.hasHeaders = true
             writeHeaders(of: call)
         }
-        write(.data(.init(data: .byteBuffer(call.output))), on: call.id)
-        call.output = ByteBuffer()
+        call.answerByteCount = max(call.answerByteCount, call.output.readableBytes)
+        write(.data(.init(data: .byteBuffer(exchange(&call.output, with: ByteBuffer())))), on: call.id)
     }
 
     private func count(_ message: GRPCEncodedMessage, unsentOf call: GRPCCall) {

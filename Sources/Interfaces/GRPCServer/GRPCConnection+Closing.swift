@@ -65,13 +65,14 @@ extension GRPCConnection {
         flushSoon()
     }
 
-    func leaveAtOnce() {
-        if phase == .open { write(.goAway(lastStreamID: lastCallID, errorCode: .noError, opaqueData: nil)) }
+    func leaveAtOnce(_ code: HTTP2ErrorCode = .noError) {
+        if phase == .open { write(.goAway(lastStreamID: lastCallID, errorCode: code, opaqueData: nil)) }
         context?.flush()
         closeNow()
     }
 
     func closeNow() {
+        aligner.isClosing = true
         context?.close(promise: nil)
     }
 

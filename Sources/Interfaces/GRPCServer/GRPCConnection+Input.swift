@@ -53,7 +53,7 @@ extension GRPCConnection {
         call.hasInputEnded = call.hasInputEnded || isLast
         call.outcome.receivedByteCount += bytes.readableBytes
         guard admit(call, receiving: bytes) else { return }
-        let hasRoom = call.reservedByteCount > 0 && !call.hasReadReserved
+        let hasRoom = call.hasRoomForNext
         switch call.phase {
         case .receiving:
             if bytes.readableBytes > 0 { call.input.feed(bytes, hasRoom: hasRoom) }
@@ -96,10 +96,10 @@ extension GRPCConnection {
     func nextMessage(of call: GRPCCall) -> Result<ByteBuffer?, GRPCStatus>? {
         guard call.phase == .running else { return .failure(.cancelled) }
         // The handler is done with the one before.
-        if call.hasReadReserved { release(call) }
+        release(call.readByteCount, of: call)
         do throws(GRPCStatus) {
             if let message = try call.nextMessage() {
-                call.hasReadReserved = call.reservedByteCount > 0
+                call.readByteCount = call.reservedByteCount
                 refillWindow(of: call)
                 return .success(message)
             }
@@ -152,7 +152,7 @@ extension GRPCConnection {
         let pendingByteCount = call.input.unreadByteCount + window
         if isAwaitingRoom(call) {
             guard findsRoom(for: messageByteCount, of: call) else { return }
-            call.reservedByteCount = messageByteCount
+            call.reservedByteCount += messageByteCount
             reservedByteCount += messageByteCount
         }
         let missing = max(streamWindow, messageByteCount) - pendingByteCount
@@ -164,15 +164,15 @@ extension GRPCConnection {
 
     /// A message has begun that is longer than the stream's window, and has no room yet.
     func isAwaitingRoom(_ call: GRPCCall) -> Bool {
-        call.reservedByteCount == 0 && call.input.nextByteCount ?? 0 > server.limits.streamWindowByteCount
+        !call.hasRoomForNext && call.input.nextByteCount ?? 0 > server.limits.streamWindowByteCount
     }
 
-    /// Of a long message nothing is kept any more.
-    func release(_ call: GRPCCall) {
-        guard call.reservedByteCount > 0 else { return }
-        reservedByteCount -= call.reservedByteCount
-        call.reservedByteCount = 0
-        call.hasReadReserved = false
+    /// Gives back the room of the handler's message, or all of the call's.
+    func release(_ byteCount: Int, of call: GRPCCall) {
+        guard byteCount > 0 else { return }
+        reservedByteCount -= byteCount
+        call.reservedByteCount -= byteCount
+        call.readByteCount = 0
     }
 }
 

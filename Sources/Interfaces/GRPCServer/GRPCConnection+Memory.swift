@@ -90,7 +90,7 @@ extension GRPCConnection {
 
     /// The stream is closed and the handler has ended.
     func retire(_ call: GRPCCall) {
-        release(call)
+        release(call.reservedByteCount, of: call)
         call.openByteCount = 0
         call.answerByteCount = 0
         call.memory?.release()

@@ -23,6 +23,9 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     typealias OutboundIn = Never
     typealias OutboundOut = HTTP2Frame
 
+    /// Clients use fewer than ten.
+    private static let settingCountMax = 64
+
     enum Phase {
         /// No frame has come.
         case opening
@@ -38,7 +41,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     let loop: ServerLoop
     let isSecure: Bool
     let place: HTTPPlace
-    let aligner = HTTP2FrameAligner()
+    let aligner: HTTP2FrameAligner
 
     var context: ChannelHandlerContext?
     var phase = Phase.opening
@@ -78,12 +81,15 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     var callsWithOutput: [GRPCCall] = []
     /// `NIOHTTP2Handler` has given up the connection.
     private var hasFailed = false
+    /// Those that the client has set. `NIOHTTP2Handler` stores each, even if it does not know it.
+    private var settings: Set<HTTP2SettingsParameter> = []
 
     init(server: GRPCServerPart, isSecure: Bool, place: HTTPPlace) {
         self.server = server
         loop = server.loop
         self.isSecure = isSecure
         self.place = place
+        aligner = HTTP2FrameAligner(place: place)
         lastInput = loop.now
         deadline = loop.deadline(after: server.timeouts.opening)
     }
@@ -111,8 +117,17 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
             guard let call = calls[frame.streamID], case .byteBuffer(let bytes) = data.data else { return }
             receive(bytes, isLast: data.endStream, for: call)
         case .ping(let data, ack: true): receiveAnswer(to: data)
+        case .settings(.settings(let changed)): note(changed)
         default: break
         }
+    }
+
+    private func note(_ changed: HTTP2Settings) {
+        guard !aligner.isClosing else { return }
+        settings.formUnion(changed.prefix(Self.settingCountMax + 1).map(\.parameter))
+        guard max(settings.count, changed.count) > Self.settingCountMax else { return }
+        loop.counters.violations.increment()
+        leaveAtOnce(.enhanceYourCalm)
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
@@ -170,7 +185,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
         } else {
             loop.logger.debug("a connection failed", metadata: ["error": "\(error)"])
         }
-        context.close(promise: nil)
+        closeNow()
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -231,7 +246,7 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, @unchecked S
     private func flush() {
         let calls = callsWithOutput
         callsWithOutput = []
-        for call in calls { writeOutput(of: call) }
+        for call in calls where !call.holdsOutputBack { writeOutput(of: call) }
         context?.flush()
     }
 
@@ -250,6 +265,13 @@ extension GRPCConnection: NIOHTTP2FrameDelegate {
             call.unsentByteCount -= data.data.readableBytes
             call.lastSent = loop.now
             unsentByteCount -= data.data.readableBytes
+            if call.hasHeaders, call.unsentByteCount == call.output.readableBytes {
+                call.answerByteCount = 0
+                if call.unsentByteCount > 0 {
+                    callsWithOutput.append(call)
+                    flushSoon()
+                }
+            }
             if let writer = call.writer, call.mayWrite(below: server.limits.streamUnsentByteCountMax / 2) {
                 call.writer = nil
                 server.resume(writer)

@@ -60,7 +60,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         let connection = GRPCConnection(server: self, isSecure: tls != nil, place: place)
         // There is no call yet that could be refused. The connection leaves its place.
         guard !place.isRefused else { throw TurnedAway() }
-        if let tls { try channel.pipeline.syncOperations.addHandler(tls) }
+        if let tls { try channel.pipeline.syncOperations.addHandlers(tls, TLSFlushLimit()) }
         try channel.pipeline.syncOperations.addHandlers(connection.aligner, makeProtocolHandler(for: connection), connection)
         return connection
     }

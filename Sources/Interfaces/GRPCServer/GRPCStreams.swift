@@ -29,14 +29,7 @@ package struct GRPCRequestReader<Request: Message>: Sendable {
 
     /// Counts what the handler makes of its messages, until the call ends. Several such amounts count as the largest of them.
     /// - Throws: CANCELLED if the account has no room. The client has then been told.
-    package func keep(_ byteCount: Int) async throws(GRPCStatus) {
-        guard byteCount > GRPCCall.overheadByteCount else { return }
-        let (connection, call) = (stream.connection, stream.call)
-        let isAdmitted = await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
-            connection.onLoop { caller.resume(returning: connection.admit(call, keeping: byteCount)) }
-        }
-        guard isAdmitted else { throw .cancelled }
-    }
+    package func keep(_ byteCount: Int) async throws(GRPCStatus) { try await stream.keep(byteCount) }
 
     /// The next message if it has already arrived, for handlers that work in batches. After nil, go on with `next`.
     package func nextAtHand() throws(GRPCStatus) -> Request? {
@@ -71,6 +64,9 @@ package struct GRPCResponseWriter<Response: Message>: Sendable {
         if let status = await refusal() { throw status }
         try await stream.write(message)
     }
+
+    /// Like `GRPCRequestReader.keep`.
+    package func keep(_ byteCount: Int) async throws(GRPCStatus) { try await stream.keep(byteCount) }
 }
 
 /// A call as its task sees it. May be used from any executor; without a hop on the connection's own.
@@ -113,6 +109,14 @@ struct GRPCStream: Sendable {
         } onCancel: {
             stopWaiting(\.writer)
         }.get()
+    }
+
+    func keep(_ byteCount: Int) async throws(GRPCStatus) {
+        guard byteCount > GRPCCall.overheadByteCount else { return }
+        let isAdmitted = await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
+            connection.onLoop { caller.resume(returning: connection.admit(call, keeping: byteCount)) }
+        }
+        guard isAdmitted else { throw .cancelled }
     }
 
     /// The task has been cancelled, perhaps by another one of the same call, which goes on.

@@ -1,3 +1,4 @@
+import HTTP1Server
 import NIOCore
 
 /// Passes each read on in two parts, of which the first ends with a frame.
@@ -8,13 +9,17 @@ final class HTTP2FrameAligner: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
 
+    private let place: HTTPPlace
     private var ends = HTTP2FrameEnds()
-    /// Input is dropped after our last GOAWAY. A parser that fails then does not end the connection, and would keep all of it.
+    /// Input is dropped after our last GOAWAY, and while TLS closes. A parser that fails then does not end the connection, and would keep all of it.
     var isClosing = false
+
+    init(place: HTTPPlace) { self.place = place }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         if isClosing { return }
         var bytes = unwrapInboundIn(data)
+        place.noteRead(byteCount: bytes.readableBytes)
         let end = ends.last(in: bytes.readableBytesUInt8Span)
         if let end, end < bytes.readableBytes, let frames = bytes.readSlice(length: end) {
             context.fireChannelRead(wrapInboundOut(frames))

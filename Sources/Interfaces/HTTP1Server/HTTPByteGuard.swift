@@ -46,6 +46,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
 
     private let limits: HTTPServerLimits
     private let counters: HTTPServerCounters
+    private let place: HTTPPlace
     /// Whose share the next responses count against.
     var client: MemoryShare
     private var context: ChannelHandlerContext?
@@ -79,10 +80,11 @@ final class HTTPByteGuard: ChannelInboundHandler {
     @safe @exclusivity(unchecked) private var lineCount = 0
     @safe @exclusivity(unchecked) private var headersByteCount = 0
 
-    init(limits: HTTPServerLimits, counters: HTTPServerCounters, client: MemoryShare) {
+    init(limits: HTTPServerLimits, counters: HTTPServerCounters, place: HTTPPlace) {
         self.limits = limits
         self.counters = counters
-        self.client = client
+        self.place = place
+        client = place.client.buffers
         // Heads are bounded here; the decoder's own limits, and that on `undecoded`, bound the trailers of chunked bodies.
         var decoderLimits = NIOHTTPDecoderLimitConfiguration()
         decoderLimits.maxHeaderFieldSize = limits.headByteCountMax
@@ -205,6 +207,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
         counters.bytesReceived.increment(by: bytes.readableBytes)
+        place.noteRead(byteCount: bytes.readableBytes)
         if held.readableBytes == 0 {
             held = bytes
         } else {

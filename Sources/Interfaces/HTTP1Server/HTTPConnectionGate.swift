@@ -32,6 +32,8 @@ final class HTTPConnectionGate: Sendable {
     private let budget: HTTPBufferBudget
     private let held = HTTPBufferBudget.Count()
     private let places = Mutex(Places())
+    /// The places that have large read buffers.
+    private let wideCount = Atomic(0)
 
     init(limits: HTTPServerLimits) {
         self.limits = limits
@@ -118,7 +120,14 @@ final class HTTPConnectionGate: Sendable {
         return found?.place
     }
 
+    fileprivate func takeWidePlace() -> Bool {
+        let count = wideCount.load(ordering: .relaxed)
+        return count < max(limits.connectionCountMax / 32, 8)
+            && wideCount.compareExchange(expected: count, desired: count + 1, ordering: .relaxed).exchanged
+    }
+
     fileprivate func leave(_ place: HTTPPlace) {
+        if place.isWide.load(ordering: .relaxed) { wideCount.subtract(1, ordering: .relaxed) }
         places.withLock { places in
             if let account = places.accounts.removeValue(forKey: ObjectIdentifier(place)) {
                 places.accountCounts[account, default: 1] -= 1
@@ -165,6 +174,7 @@ package final class HTTPPlace: Sendable {
     private let gate: HTTPConnectionGate
     private let channel: any Channel
     private let silence: Atomic<UInt64>
+    fileprivate let isWide = Atomic(false)
 
     init(gate: HTTPConnectionGate, channel: any Channel, client: HTTPClientShare, isRefused: Bool) {
         self.gate = gate
@@ -187,6 +197,16 @@ package final class HTTPPlace: Sendable {
 
     package func speak() {
         silence.store(.max, ordering: .relaxed)
+    }
+
+    /// By the connection, on its event loop. A fast sender gets larger reads, which save CPU time. NIO and TLS keep the buffers for them,
+    /// about 1 MiB, until the connection closes, so only a few connections at a time can have them.
+    package func noteRead(byteCount: Int) {
+        guard byteCount >= 24 << 10, !isWide.load(ordering: .relaxed), gate.takeWidePlace() else { return }
+        isWide.store(true, ordering: .relaxed)
+        let sizes = AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 64 << 10, maximum: 128 << 10)
+        try? channel.syncOptions?.setOption(.recvAllocator, value: sizes)
+        try? channel.syncOptions?.setOption(.maxMessagesPerRead, value: 4)
     }
 
     /// Counts the connection as one of this account. - Returns: false if the account has too many.

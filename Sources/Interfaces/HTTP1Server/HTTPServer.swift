@@ -43,11 +43,11 @@ package final class HTTPServerPart: ServerPart, @unchecked Sendable {
     package func connect(
         _ channel: any Channel, tls: NIOSSLServerHandler?, place: HTTPPlace
     ) throws -> any ServedConnection {
-        let input = HTTPByteGuard(limits: limits, counters: counters, client: place.client.buffers)
+        let input = HTTPByteGuard(limits: limits, counters: counters, place: place)
         let connection = HTTPConnection(server: self, input: input, isSecure: tls != nil, place: place)
         // It reads when it wants to.
         try channel.syncOptions?.setOption(.autoRead, value: false)
-        if let tls { try channel.pipeline.syncOperations.addHandlers(PlainTextAnswer(), tls) }
+        if let tls { try channel.pipeline.syncOperations.addHandlers(PlainTextAnswer(), tls, TLSFlushLimit()) }
         try channel.pipeline.syncOperations.addHandlers(input, connection)
         return connection
     }

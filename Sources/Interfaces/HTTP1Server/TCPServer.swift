@@ -140,9 +140,10 @@ package final class TCPServer<Part: ServerPart>: Sendable {
                 }
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.maxMessagesPerRead, value: 4)
+            // Until `HTTPPlace.noteRead` raises them.
+            .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelOption(
-                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 4096, maximum: 128 << 10)
+                .recvAllocator, value: AdaptiveRecvByteBufferAllocator(minimum: 2048, initial: 4096, maximum: 32 << 10)
             )
             // The system would take megabytes at once, and a slow reader would seem to stand still for as long as it reads them.
             .childChannelOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: 256 << 10)
@@ -166,6 +167,7 @@ package final class TCPServer<Part: ServerPart>: Sendable {
         }
         if place.isRefused { part.loop.countRefusal(of: place.client, at: channel.remoteAddress, limits: gate.limits) }
         let tls = encryption.withLock { $0 }.map { NIOSSLServerHandler(context: $0) }
+        try channel.pipeline.syncOperations.addHandler(OutputPacker())
         try part.loop.insert(channel) { try part.connect(channel, tls: tls, place: place) }
     }
 }

@@ -1,0 +1,167 @@
+"""What a connection or a call keeps in memory is either small or counted."""
+
+import contextlib
+import os
+import socket
+import ssl
+import time
+
+import grpc
+import pytest
+from support.certificates import Certificate
+from support.cluster import wait_until
+from support.light import LightClient
+from support.rpc import Store, messages
+from test_account_shares import pools
+from test_grpc_connections import ACK, DATA, GOAWAY, PING, SETTINGS, WINDOW_UPDATE, Connection, data, frame
+
+MIB = 1 << 20
+PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0)
+INITIAL_WINDOW_SIZE = 4
+
+
+@pytest.fixture
+def start(own_server, tmp_path):
+    """Starts a server that returns freed memory at once, and gives it the `tls` context for its clients."""
+
+    def start(tls=False):
+        own_server.environment["MALLOC_CONF"] = "dirty_decay_ms:0"
+        own_server.tls = None
+        if tls:
+            authority = Certificate(tmp_path, "authority")
+            own = authority.issue()
+            own_server.environment |= {"RUSTFS_TLS_CERTIFICATE_FILE": str(own.file), "RUSTFS_TLS_PRIVATE_KEY_FILE": str(own.key_file)}
+            own_server.tls = authority.client()
+        own_server.environment["RUSTFS_GRPC_ADDRESS"] = "127.0.0.1:0"
+        assert client(own_server.start()).request("PUT", "/bucket").status == 200
+        return own_server
+
+    return start
+
+
+def client(server):
+    return LightClient(server.address[1], tls=server.tls)
+
+
+def connect_http2(server):
+    connection = socket.create_connection(("127.0.0.1", int(server.grpc_address.rpartition(":")[2])), timeout=60)
+    if server.tls:
+        server.tls.set_alpn_protocols(["h2"])
+        connection = server.tls.wrap_socket(connection, server_hostname="127.0.0.1")
+    connection.sendall(PREFACE)
+    return connection
+
+
+def bytes_per_connection(server, use):
+    """`use` opens a connection, uses it and returns it. The first ones may have large read buffers."""
+    with contextlib.ExitStack() as stack:
+        sizes = []
+        for count in (140, 100):
+            for _ in range(count):
+                stack.enter_context(contextlib.closing(use()))
+            sizes.append(server.resident_bytes())
+        return (sizes[1] - sizes[0]) // 100
+
+
+@pytest.mark.parametrize("tls", [False, True])
+def test_an_idle_connection_does_not_keep_the_buffers_of_its_transfers(start, tls):
+    server, body = start(tls), os.urandom(2 * MIB)
+    assert client(server).request("PUT", "/bucket/large", body=body).status == 200
+
+    def use():
+        own = client(server)
+        assert own.request("PUT", "/bucket/large", body=body).status == 200
+        assert own.request("GET", "/bucket/large").body == body
+        return own
+
+    assert bytes_per_connection(server, use) < (300_000 if tls else 120_000)
+
+
+def test_an_idle_grpc_connection_does_not_keep_the_buffers_of_its_input(start):
+    server = start(tls=True)
+
+    def use():
+        connection = connect_http2(server)
+        connection.sendall(frame(0xF0, 0, 0, bytes(16_384)) * 128 + frame(PING, 0, 0, bytes(8)))
+        received = b""
+        while frame(PING, ACK, 0, bytes(8)) not in received:
+            more = connection.recv(1000)
+            assert more
+            received += more
+        return connection
+
+    assert bytes_per_connection(server, use) < 400_000
+
+
+def test_input_is_dropped_while_tls_closes(start):
+    server = start(tls=True)
+    before, most = server.resident_bytes(), 0
+    with connect_http2(server) as connection:
+        # With the preface's SETTINGS, this is one frame too many. After a second one, the server would not wait for TLS.
+        connection.sendall(frame(PING, 0, 0, bytes(8)) * 500)
+        time.sleep(0.1)
+        with contextlib.suppress(ssl.SSLError, ConnectionError):
+            for _ in range(200):
+                connection.sendall(b"\xff" * MIB)
+                most = max(most, server.resident_bytes() - before)
+    assert most < 20 * MIB
+
+
+def test_only_a_few_unknown_settings_are_accepted(start):
+    def settings(names):
+        return frame(SETTINGS, 0, 0, b"".join(name.to_bytes(2) + bytes(4) for name in names))
+
+    with Connection(start()) as connection:
+        connection.send(settings(range(100, 140)) * 3)
+        connection.ping()
+        connection.send(settings(range(140, 180)) + frame(PING, 0, 0, bytes(8)))
+        enhance_your_calm = 11
+        assert int.from_bytes(connection.expect(GOAWAY, 0, 0)[4:]) == enhance_your_calm
+
+
+def test_a_long_message_behind_another_has_its_own_room(start):
+    server = start()
+    # Its only field is unknown, and has 70,000 bytes.
+    first = (70_004).to_bytes(5) + b"\x7a\xf0\xa2\x04" + bytes(70_000)
+    streams = [1, 3, 5]
+    with Connection(server) as connection:
+        for stream in streams:
+            connection.open(stream, "KeepAlive", flags=0)
+            connection.send(data(stream, first[:1000]))
+        wait_until(lambda: pools(server)["messages"] == 3 * len(first), 30, lambda: pools(server))
+        for stream in streams:
+            connection.send(data(stream, first[1000:-1]))
+            connection.ping()
+            connection.send(data(stream, first[-1:]) + data(stream, (10 * MIB).to_bytes(5)))
+        # A connection has room for only one of them.
+        wait_until(lambda: pools(server)["messages"] == 10 * MIB + 5, 30, lambda: pools(server))
+        connection.ping()
+        windows = [sum(map(int.from_bytes, connection.received(WINDOW_UPDATE, 0, stream))) for stream in streams]
+        assert sum(window > MIB for window in windows) == 1, windows
+    wait_until(lambda: pools(server)["messages"] == 0, 30, lambda: pools(server))
+
+
+def test_a_streams_message_counts_until_its_last_byte_has_left(start):
+    server = start()
+    assert client(server).request("PUT", "/bucket/key", body=bytes(128_000)).status == 200
+    with Connection(server) as connection:
+        connection.send(frame(SETTINGS, 0, 0, INITIAL_WINDOW_SIZE.to_bytes(2) + (127_000).to_bytes(4)))
+        connection.open(1, "Watch", buckets=["bucket"], from_oldest=True, with_bodies=True)
+        while sum(map(len, connection.received(DATA, 0, 1))) < 127_000:
+            connection.expect(DATA, 0, 1, count=len(connection.received(DATA, 0, 1)) + 1)
+        wait_until(lambda: pools(server)["buffers"] > 128_000, 30, lambda: pools(server))
+        connection.send(frame(SETTINGS, 0, 0, INITIAL_WINDOW_SIZE.to_bytes(2) + MIB.to_bytes(4)))
+        wait_until(lambda: pools(server)["buffers"] == 0, 30, lambda: pools(server))
+
+
+def test_a_watch_counts_its_buckets(start):
+    server, names = start(), [f"bucket-{number}" for number in range(100)]
+    own = client(server)
+    assert all(own.request("PUT", f"/{name}").status == 200 for name in names)
+    watch = Store(server.grpc_address).Watch(buckets=names)
+    assert isinstance(next(watch), messages.WatchResponse)
+    wait_until(lambda: pools(server)["calls"] > 250_000, 30, lambda: pools(server))
+    watch.cancel()
+    with pytest.raises(grpc.RpcError):
+        next(watch)
+    wait_until(lambda: pools(server)["calls"] == 0, 30, lambda: pools(server))
