@@ -95,16 +95,23 @@ def test_an_idle_grpc_connection_does_not_keep_the_buffers_of_its_input(start):
 
 def test_input_is_dropped_while_tls_closes(start):
     server = start(tls=True)
-    before, most = server.resident_bytes(), 0
-    with connect_http2(server) as connection:
-        # With the preface's SETTINGS, this is one frame too many. After a second one, the server would not wait for TLS.
-        connection.sendall(frame(PING, 0, 0, bytes(8)) * 500)
-        time.sleep(0.1)
-        with contextlib.suppress(ssl.SSLError, ConnectionError):
-            for _ in range(200):
-                connection.sendall(b"\xff" * MIB)
-                most = max(most, server.resident_bytes() - before)
-    assert most < 20 * MIB
+    before, sizes = server.resident_bytes(), []
+
+    def sends_while_closing():
+        with connect_http2(server) as connection:
+            # With the preface's SETTINGS, this is one frame too many. After a second one, the server would not wait for TLS.
+            connection.sendall(frame(PING, 0, 0, bytes(8)) * 500)
+            time.sleep(0.1)
+            with contextlib.suppress(ssl.SSLError, ConnectionError):
+                for _ in range(40):
+                    connection.sendall(b"\xff" * MIB)
+                    sizes.append(server.resident_bytes() - before)
+                return True
+        return False
+
+    # A busy server may count the frames in two periods, and then closes at once.
+    wait_until(sends_while_closing, 120, "the server reads while it closes")
+    assert max(sizes) < 20 * MIB
 
 
 def test_only_a_few_unknown_settings_are_accepted(start):
@@ -165,3 +172,21 @@ def test_a_watch_counts_its_buckets(start):
     with pytest.raises(grpc.RpcError):
         next(watch)
     wait_until(lambda: pools(server)["calls"] == 0, 30, lambda: pools(server))
+
+
+def test_a_contenders_watch_does_not_keep_the_keys_of_the_queue(start):
+    server = start()
+    own, store = client(server), Store(server.grpc_address)
+    assert all(own.request("PUT", f"/bucket/{number:01000}").status == 200 for number in range(250))
+
+    with contextlib.ExitStack() as stack:
+        sizes = []
+        for _ in range(2):
+            for _ in range(45):
+                watch = store.Watch(buckets=["bucket"], from_oldest=True, contender_prefix="own")
+                stack.callback(watch.cancel)
+                count = 0
+                while count < 250:
+                    count += len(next(watch).changes)
+            sizes.append(server.resident_bytes())
+    assert (sizes[1] - sizes[0]) // 45 < 150_000

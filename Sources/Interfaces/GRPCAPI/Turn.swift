@@ -9,7 +9,8 @@ struct Turn {
 
     private let prefix: [UInt8]
     /// The keys that the watch has seen created and not deleted, oldest first. Not knowing earlier ones only makes it tell more.
-    private var keys: [[UInt8]] = []
+    /// Keys can be long, so only their hashes are kept.
+    private var keys: [(hash: Int, isOwn: Bool)] = []
     private var hasOwnChange = false
 
     init?(prefix: String) {
@@ -18,13 +19,13 @@ struct Turn {
     }
 
     mutating func note(_ change: borrowing ChangeRecord) {
-        let key = change.key
-        if key.starts(with: prefix) { hasOwnChange = true }
+        let key = (hash: change.key.hashValue, isOwn: change.key.starts(with: prefix))
+        if key.isOwn { hasOwnChange = true }
         if keys.count >= Self.keyCountMax { keys = [] }
-        if let place = keys.firstIndex(of: key) { keys.remove(at: place) }
+        if let place = keys.firstIndex(where: { $0 == key }) { keys.remove(at: place) }
         if change.kind == .objectCreated { keys.append(key) }
     }
 
     /// Whether the changes since the last call must be sent now.
-    mutating func takeUrgency() -> Bool { exchange(&hasOwnChange, with: false) || keys.first?.starts(with: prefix) == true }
+    mutating func takeUrgency() -> Bool { exchange(&hasOwnChange, with: false) || keys.first?.isOwn == true }
 }

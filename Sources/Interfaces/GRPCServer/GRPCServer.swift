@@ -60,6 +60,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         let connection = GRPCConnection(server: self, isSecure: tls != nil, place: place)
         // There is no call yet that could be refused. The connection leaves its place.
         guard !place.isRefused else { throw TurnedAway() }
+        try channel.pipeline.syncOperations.addHandler(OutputPacker())
         if let tls { try channel.pipeline.syncOperations.addHandlers(tls, TLSFlushLimit()) }
         try channel.pipeline.syncOperations.addHandlers(connection.aligner, makeProtocolHandler(for: connection), connection)
         return connection

@@ -252,7 +252,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
 
     private func pass(_ bytes: ByteBuffer, _ promise: EventLoopPromise<Void>?, _ context: ChannelHandlerContext) {
         writtenByteCount += bytes.readableBytes
-        uncountedByteCount += bytes.readableBytes
+        // A short response has a buffer of its own.
+        uncountedByteCount += max(bytes.readableBytes, HTTPConnection.smallResponseByteCountMax)
         guard uncountedByteCount >= Self.countedByteCountMin else {
             return context.write(wrapOutboundOut(bytes), promise: promise)
         }

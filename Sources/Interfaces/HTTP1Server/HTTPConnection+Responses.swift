@@ -73,7 +73,7 @@ extension HTTPConnection {
     }
 
     /// Of a head and a body that share one buffer.
-    private static let smallResponseByteCountMax = 1 << 10
+    static var smallResponseByteCountMax: Int { 1 << 10 }
 
     /// The response of which the head says all, or whose body is at hand.
     func writeWhole(_ response: HTTPResponse) {

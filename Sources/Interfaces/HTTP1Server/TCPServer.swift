@@ -167,7 +167,6 @@ package final class TCPServer<Part: ServerPart>: Sendable {
         }
         if place.isRefused { part.loop.countRefusal(of: place.client, at: channel.remoteAddress, limits: gate.limits) }
         let tls = encryption.withLock { $0 }.map { NIOSSLServerHandler(context: $0) }
-        try channel.pipeline.syncOperations.addHandler(OutputPacker())
         try part.loop.insert(channel) { try part.connect(channel, tls: tls, place: place) }
     }
 }

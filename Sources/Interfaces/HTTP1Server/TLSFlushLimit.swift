@@ -8,7 +8,7 @@ package final class TLSFlushLimit: ChannelOutboundHandler {
     package typealias OutboundIn = ByteBuffer
     package typealias OutboundOut = ByteBuffer
 
-    /// With the overhead of its records, this fits a buffer of 64 KiB.
+    /// With the overhead of its records, this usually fits a buffer of 64 KiB.
     package static let byteCountMax = 60 << 10
 
     /// Passed on since the last flush.
