@@ -14,6 +14,20 @@ import Testing
         #expect(budget.pause(of: "a", at: start + .seconds(1)) == .zero)
     }
 
+    @Test("Many small policies count like a large one")
+    func smallPolicies() throws {
+        let budget = PolicyBudget(byteCountMax: 100_000)
+        var policies = try (0..<200).map { number in
+            let text = #"{"Statement":{"Effect":"Deny","Action":"*","Resource":"*"}}"#
+            let policy = try Policy(Array(text.utf8), kind: .identity, name: "\(number)")
+            budget.charge(policy, to: "a")
+            return policy
+        }
+        #expect(budget.isExhausted(by: "a"))
+        policies.removeLast(100)
+        #expect(withExtendedLifetime(policies) { !budget.isExhausted(by: "a") })
+    }
+
     @Test("A policy counts for as long as something holds it")
     func memory() throws {
         let budget = PolicyBudget(byteCountMax: 10_000)

@@ -1,7 +1,7 @@
 package import AccessPolicy
 import Synchronization
 
-/// Bounds what an account's large policies cost beyond the caches: the time spent compiling them, and the memory
+/// Bounds what an account's policies cost beyond the caches: the time spent compiling them, and the memory
 /// of those that slow requests still hold after their eviction.
 package final class PolicyBudget: Sendable {
     /// So much text is compiled for a request at once, even if its account has exhausted the budget.
@@ -23,6 +23,18 @@ package final class PolicyBudget: Sendable {
         /// Includes those that were freed since the last sweep.
         var held: [Held] = []
         var byteCount = 0
+        var sweptCount = 0
+
+        mutating func sweep() {
+            held.removeAll { $0.policy == nil }
+            (byteCount, sweptCount) = (held.reduce(0) { $0 + $1.byteCount }, held.count)
+        }
+
+        mutating func add(_ policy: Policy) {
+            if held.count > 2 * sweptCount + 64 { sweep() }
+            held.append(Held(policy: policy, byteCount: policy.memoryByteCount))
+            byteCount += policy.memoryByteCount
+        }
     }
 
     private let byteCountMax: Int
@@ -59,22 +71,14 @@ package final class PolicyBudget: Sendable {
     /// Whether the account holds too many compiled policies.
     package func isExhausted(by name: String) -> Bool {
         accounts.withLock { accounts in
-            guard var account = accounts[name] else { return false }
-            guard account.byteCount > byteCountMax else { return false }
-            account.held.removeAll { $0.policy == nil }
-            account.byteCount = account.held.reduce(0) { $0 + $1.byteCount }
-            accounts[name] = account
-            return account.byteCount > byteCountMax
+            if accounts[name]?.byteCount ?? 0 > byteCountMax { accounts[name]?.sweep() }
+            return accounts[name]?.byteCount ?? 0 > byteCountMax
         }
     }
 
-    /// Counts the policy until it is freed.
+    /// Counts the policy until it is freed. Small ones count too, because one caller can have dozens.
     package func charge(_ policy: Policy, to name: String) {
-        guard policy.byteCount > Self.freeByteCount else { return }
-        accounts.withLock { accounts in
-            accounts[name, default: Account()].held.append(Held(policy: policy, byteCount: policy.memoryByteCount))
-            accounts[name]?.byteCount += policy.memoryByteCount
-        }
+        accounts.withLock { $0[name, default: Account()].add(policy) }
     }
 
     package func charge(_ time: Duration, to name: String, at now: ContinuousClock.Instant = .now) {
