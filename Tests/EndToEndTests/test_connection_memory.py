@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import select
 import socket
 import ssl
 import time
@@ -190,3 +191,35 @@ def test_a_contenders_watch_does_not_keep_the_keys_of_the_queue(start):
                     count += len(next(watch).changes)
             sizes.append(server.resident_bytes())
     assert (sizes[1] - sizes[0]) // 45 < 150_000
+
+
+def test_large_heads_of_open_requests_count(start):
+    server = start()
+    query = "&".join(f"{number}=a" for number in range(2000))
+    head = f"POST /bucket?{query} HTTP/1.1\r\nhost: h\r\nx-padding: {'x' * 55_000}\r\ncontent-length: 1\r\n\r\n".encode()
+
+    def open_request(stack):
+        connection = stack.enter_context(socket.create_connection(server.address, timeout=60))
+        connection.sendall(head)
+        return connection
+
+    with contextlib.ExitStack() as stack:
+        for _ in range(150):
+            first = open_request(stack)
+        wait_until(lambda: pools(server)["calls"] > 150 * 600_000, 30, lambda: pools(server))
+        before = pools(server)["calls"]
+        first.sendall(b"x")
+        assert first.recv(12).startswith(b"HTTP/1.1 4")
+        wait_until(lambda: pools(server)["calls"] < before, 30, lambda: pools(server))
+        others = [open_request(stack) for _ in range(400)]
+        assert select.select(others[-100:], [], [], 30)[0][0].recv(12) == b"HTTP/1.1 503"
+        assert client(server).request("GET", "/bucket").status == 200
+    wait_until(lambda: pools(server)["calls"] == 0, 30, lambda: pools(server))
+
+
+def test_many_headers_of_a_call_count(start):
+    server = start()
+    with Connection(server) as connection:
+        connection.metadata = [*connection.metadata, *((f"x-{number}", "x") for number in range(240))]
+        connection.open(1, "KeepAlive", flags=0)
+        wait_until(lambda: pools(server)["calls"] > 60_000, 30, lambda: pools(server))

@@ -38,7 +38,7 @@ extension GRPCConnection {
             return
         }
         guard isAssigned else { return refuse(call, beyondShareOf: "connections") }
-        guard admit(call, adding: GRPCCall.overheadByteCount) else { return }
+        guard admit(call, adding: GRPCCall.overheadByteCount + 256 * max(0, frame.headers.count - 24)) else { return }
         if case .success(let head) = head, let cluster = head.cluster, let refusal = method?.checkCluster?(cluster, context) {
             return end(call, refusal)
         }

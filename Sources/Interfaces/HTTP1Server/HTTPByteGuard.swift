@@ -78,7 +78,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
     @safe @exclusivity(unchecked) private var emptyLineCount = 0
     /// Complete lines of the head, the request line among them.
     @safe @exclusivity(unchecked) private var lineCount = 0
-    @safe @exclusivity(unchecked) private var headersByteCount = 0
+    @safe @exclusivity(unchecked) private(set) var headersByteCount = 0
 
     init(limits: HTTPServerLimits, counters: HTTPServerCounters, place: HTTPPlace) {
         self.limits = limits

@@ -20,6 +20,7 @@ extension HTTPConnection {
             refuse(with: HTTPResponse(status: .expectationFailed, headers: [:]), head: decoded)
             return
         }
+        if head.target.utf8.count + input.headersByteCount >= HTTPLargeHead.byteCountMin, !admitLarge(decoded) { return }
         bodyWindow = HTTPByteWindow(start: loop.now, byteCount: 0)
         input.expectBody(head.framing)
         if case .length(let byteCount) = head.framing,
@@ -39,6 +40,16 @@ extension HTTPConnection {
             framing: head.framing,
             awaitsInterimResponse: head.expectation == .interimResponse && input.heldByteCount == 0)
         start(head, body: .streamed(HTTPConnectionBody(connection: self, exchangeNumber: exchange.number + 1)))
+    }
+
+    /// - Returns: false if the request has been refused.
+    private func admitLarge(_ head: HTTPRequestHead) -> Bool {
+        guard let byteCount = HTTPLargeHead.parsedByteCount(of: head, headersByteCount: input.headersByteCount) else {
+            return true
+        }
+        largeHead = HTTPLargeHead(byteCount: byteCount, from: place.client)
+        if largeHead == nil { refuse(with: .init(status: .serviceUnavailable, headers: ["Retry-After": "1"]), head: head) }
+        return largeHead != nil
     }
 
     private func collects(_ byteCount: UInt64) -> Bool {
@@ -193,6 +204,7 @@ extension HTTPConnection {
     /// Back to the start, for the connection's next request.
     func awaitNextHead() {
         exchange.body = nil
+        if largeHead != nil { largeHead = nil }
         phase = .awaitingHead
         place.fallSilent(at: loop.now)
         isHeadTimed = false

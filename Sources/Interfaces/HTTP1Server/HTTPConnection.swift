@@ -71,6 +71,8 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     var pendingBody = ByteBuffer()
     /// The request being answered.
     var exchange = HTTPExchange()
+    /// Not part of `exchange`, because a handler may finish after the connection has closed.
+    @safe @exclusivity(unchecked) var largeHead: HTTPLargeHead?
     var remoteAddress: SocketAddress?
     /// What the client's certificate says of it; the outer nil: it was not looked at yet.
     private var peerCertificate: String??
