@@ -167,9 +167,9 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "MetadataState", "RequestLog",
-                "S3API", "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore",
-                "NIOHTTP1",
+                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "HTTP1Server",
+                "MetadataState", "RequestLog", "S3API", "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto",
+                "Logging", "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",

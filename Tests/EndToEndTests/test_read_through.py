@@ -14,6 +14,7 @@ from support.admin import ask
 from support.clients import error_of, make_client, raw
 from support.migration import PARTS, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
 from support.server import wait_for, write_configuration
+from test_account_shares import pools
 from test_request_ids import attempt
 
 
@@ -325,3 +326,13 @@ def test_a_slow_source_is_named_as_the_cause(source, switch, own_server):
     for reply in s3.get_object(Bucket="sluggish", Key="old"), s3.put_object(Bucket="sluggish", Key="new", IfNoneMatch="*"):
         line = rf"outside_store_ms=\d\d\d.* request-id={reply['ResponseMetadata']['RequestId']}"
         wait_for(lambda line=line: re.search(line, own_server.log_tail()), what=line)
+
+
+def test_a_short_listing_reserves_memory_for_a_long_page_of_the_source(source, switch, own_server):
+    s3 = switch("paged", [(key, b"old") for key in "abcde"])
+    s3.delete_objects(Bucket="paged", Delete={"Objects": [{"Key": key} for key in "abc"]})
+    held = []
+    source.fault = lambda method, target, *_: held.append(pools(own_server)["transfers"]) if "max-keys=1000" in target else None
+    assert [each["Key"] for each in s3.list_objects_v2(Bucket="paged", MaxKeys=1)["Contents"]] == ["d"]
+    assert held and min(held) > 4_000_000
+    wait_for(lambda: pools(own_server)["transfers"] == 0)

@@ -1,8 +1,11 @@
 import Engines
+import HTTP1Server
 import MetadataState
 
 extension ReadThroughBucket {
     private static var pageCountMax: Int { 1000 }
+    /// For the source's answer, and both listings.
+    private static var pageByteCount: Int { pageCountMax * (4 << 10) }
 
     /// Both listings as one. Each key is as a read of it would find it at some moment of the call.
     func list(_ request: ListObjects) async throws -> ListObjectsPage {
@@ -44,6 +47,8 @@ extension ReadThroughBucket {
                 page.nextStartAfter = last
                 return page
             }
+            // The request has reserved only for the keys that it asked for.
+            try await KeptMemory.reserve(Self.pageByteCount, ifCancelled: CancellationError())
             (asked.startAfter, asked.maxKeys) = (end, Self.pageCountMax)
         }
     }
