@@ -11,10 +11,13 @@ import grpc
 import pytest
 from support.certificates import Certificate
 from support.cluster import wait_until
+from support.keyring import encryption_section
 from support.light import LightClient
 from support.rpc import Store, messages
+from support.server import write_configuration
 from test_account_shares import pools
 from test_grpc_connections import ACK, DATA, GOAWAY, PING, SETTINGS, WINDOW_UPDATE, Connection, data, frame
+from test_starvation import connect, signed_get
 
 MIB = 1 << 20
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0)
@@ -223,3 +226,21 @@ def test_many_headers_of_a_call_count(start):
         connection.metadata = [*connection.metadata, *((f"x-{number}", "x") for number in range(240))]
         connection.open(1, "KeepAlive", flags=0)
         wait_until(lambda: pools(server)["calls"] > 60_000, 30, lambda: pools(server))
+
+
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_a_stalled_download_keeps_little_more_than_is_counted(start, own_server, tmp_path, encrypted):
+    own_server.configuration = write_configuration(tmp_path / "keys.yaml", encryption_section(tmp_path / "keyring"))
+    server, headers = start(), {"x-amz-server-side-encryption": "AES256"} if encrypted else {}
+    assert client(server).request("PUT", "/bucket/large", body=bytes(16 * MIB), headers=headers).status == 200
+    with contextlib.ExitStack() as stack:
+        sizes = []
+        for _ in range(2):
+            for _ in range(30):
+                connection = stack.enter_context(connect(server, "127.0.0.1", receive_buffer=32_768))
+                connection.sendall(signed_get(server, "/bucket/large"))
+                with connection.makefile("rb") as answer:
+                    assert len(answer.read(2 * MIB)) == 2 * MIB
+            time.sleep(0.5)
+            sizes.append(server.resident_bytes() - pools(server)["buffers"])
+    assert (sizes[1] - sizes[0]) / 30 < (250_000 if encrypted else 100_000)

@@ -336,3 +336,12 @@ def test_a_short_listing_reserves_memory_for_a_long_page_of_the_source(source, s
     assert [each["Key"] for each in s3.list_objects_v2(Bucket="paged", MaxKeys=1)["Contents"]] == ["d"]
     assert held and min(held) > 4_000_000
     wait_for(lambda: pools(own_server)["transfers"] == 0)
+
+
+def test_a_download_reserves_memory_for_its_connection_to_the_source(source, switch, own_server):
+    body = bytes(1 << 20)
+    s3, held = switch("fetched", [("large", body)]), []
+    source.fault = lambda method, *_: held.append(pools(own_server)["transfers"]) if method == "GET" else None
+    assert read(s3, "fetched", "large") == body
+    assert max(held) == 512 << 10
+    wait_for(lambda: pools(own_server)["transfers"] == 0)

@@ -34,10 +34,13 @@ struct HTTPConnectionWriter: HTTPResponseWriter {
     let connection: HTTPConnection
     let exchangeNumber: UInt64
 
-    func write(_ bytes: ByteBuffer) async throws -> Int {
+    func write(_ bytes: consuming ByteBuffer) async throws -> Int {
+        // A writer that waits for room must not keep the piece, which is no longer counted once it has left.
+        var piece: ByteBuffer? = consume bytes
         let waiting = Phase.sending.enter()
         defer { waiting.end() }
         return try await withCheckedContinuation { writer in
+            let bytes = piece.take() ?? ByteBuffer()
             connection.onLoop { connection.writeBody(bytes, number: exchangeNumber) { writer.resume(returning: $0) } }
         }.get()
     }

@@ -112,7 +112,7 @@ package protocol HTTPResponseWriter: Sendable {
     /// - Returns: how large the next piece may be.
     /// - Throws: when the connection is gone.
     @discardableResult
-    func write(_ bytes: ByteBuffer) async throws -> Int
+    func write(_ bytes: consuming ByteBuffer) async throws -> Int
 }
 
 /// How a handler takes a request.

@@ -50,7 +50,9 @@ package final class ObjectDataReader: Sendable {
             var bytes = try readBlocks(covering: offset, byteCount: count)
             guard let wanted = bytes.readSlice(length: count) else { preconditionFailure("blocks cover the range") }
             if bytes.readableBytes > 0 {
-                let rest = Remainder(offset: offset + UInt64(count), bytes: bytes)
+                // It may wait long for a slow client, and must not keep the other blocks in memory.
+                let isSlice = bytes.storageCapacity > BodyFormat.blockByteCount
+                let rest = Remainder(offset: offset + UInt64(count), bytes: isSlice ? ByteBuffer(buffer: bytes) : bytes)
                 remainder.withLock { $0 = rest }
             }
             return wanted

@@ -24,6 +24,14 @@ struct BlockRun: Sendable {
         return content.getSlice(at: start, length: min(maxByteCount, content.writerIndex - start))
     }
 
+    /// A copy of the blocks from this one on, which does not keep the others in memory. Nil unless the run has that block.
+    func suffix(from block: UInt64) -> BlockRun? {
+        guard let rest = bytes(at: block * OutsideSegments.blockByteCount, maxByteCount: .max) else { return nil }
+        if block == first { return self }
+        return BlockRun(
+            body: body, first: block, content: ByteBuffer(buffer: rest), checksums: Array(checksums[Int(block - first)...]))
+    }
+
     /// The blocks that cover a range of a body, as far as they are in its first segment.
     static func blocks(covering range: Range<UInt64>) -> Range<UInt64> {
         let first = range.lowerBound / OutsideSegments.blockByteCount

@@ -74,7 +74,7 @@ final class CopyReader: Sendable {
             preconditionFailure("the blocks that were read cover the offset")
         }
         let end = offset + UInt64(bytes.readableBytes)
-        if cursor.run?.blocks.contains(end / OutsideSegments.blockByteCount) != true { cursor.run = nil }
+        cursor.run = cursor.run?.suffix(from: end / OutsideSegments.blockByteCount)
         cursor.position = (body.id, end)
         _ = self.cursor.withLock { [cursor] in exchange(&$0, with: cursor) }
         return bytes

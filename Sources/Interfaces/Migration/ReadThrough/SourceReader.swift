@@ -1,4 +1,5 @@
 import Engines
+import HTTP1Server
 import Logging
 import MetadataState
 import NIOCore
@@ -37,6 +38,10 @@ actor SourceReader: ObjectBodyReader {
                 }
                 // Where the client's range ends is not known here: the longer it reads, the more is asked for.
                 let count = max(UInt64(maxByteCount), min(8 * (window?.byteCount ?? 0), Self.windowByteCountMax))
+                // A window that outlasts this read keeps a connection to the source, with its buffers.
+                if min(count, object.size - offset) > UInt64(maxByteCount) {
+                    try await KeptMemory.reserve(KeptMemory.transferByteCount, ifCancelled: CancellationError())
+                }
                 window = try await object.bytes(offset..<min(offset + count, object.size), checks: .init(computesMD5: false))
             }
         } catch { throw EngineError(readingThrough: error, logger) }

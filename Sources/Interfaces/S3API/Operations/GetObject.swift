@@ -8,6 +8,7 @@ import MetadataState
 import NIOCore
 import NIOHTTP1
 import SharedOperations
+import Synchronization
 
 extension S3Operations {
     typealias Plaintext = PlaintextReader<Engine.BodyReader>
@@ -124,8 +125,9 @@ extension S3Operations {
                 of: reader, in: range, at: range.lowerBound, HTTPResponsePiece.firstByteCountMax, for: request.identity)
         }
         if UInt64(first.readableBytes) == range.upperBound - range.lowerBound { return .bytes(first) }
+        let unsent = FirstPiece(first)
         return .streamed(byteCount: range.upperBound - range.lowerBound) { [self, identity = request.identity] writer in
-            try await send(reader, range: range, first: first, to: writer, for: identity)
+            try await send(reader, range: range, first: unsent, to: writer, for: identity)
         }
     }
 
@@ -139,18 +141,31 @@ extension S3Operations {
 
     /// A failure breaks the transfer off: never wrong bytes, never a short object.
     private func send(
-        _ reader: Plaintext, range: Range<UInt64>, first: ByteBuffer, to writer: any HTTPResponseWriter,
+        _ reader: Plaintext, range: Range<UInt64>, first: FirstPiece, to writer: any HTTPResponseWriter,
         for identity: S3Identity
     ) async throws {
-        var offset = range.lowerBound + UInt64(first.readableBytes)
-        var pieceByteCountMax = try await writer.write(first)
+        var offset = range.lowerBound + UInt64(first.byteCount)
+        var pieceByteCountMax = try await writer.write(first.take())
         while offset < range.upperBound {
             try await access.credentials.requireValid(identity)
             let piece = try await nextPiece(of: reader, in: range, at: offset, pieceByteCountMax, for: identity)
             offset += UInt64(piece.readableBytes)
-            pieceByteCountMax = try await writer.write(piece)
+            pieceByteCountMax = try await writer.write(consume piece)
         }
     }
+}
+
+/// The response refers to this until its last byte has been sent, but the bytes are freed as soon as they have left.
+private final class FirstPiece: Sendable {
+    let byteCount: Int
+    private let bytes: Mutex<ByteBuffer>
+
+    init(_ bytes: ByteBuffer) {
+        byteCount = bytes.readableBytes
+        self.bytes = Mutex(bytes)
+    }
+
+    func take() -> ByteBuffer { bytes.withLock { exchange(&$0, with: ByteBuffer()) } }
 }
 
 extension ClientRequest {
