@@ -2,8 +2,10 @@
 
 import base64
 import concurrent.futures
+import contextlib
 import hashlib
 import re
+import socket
 import threading
 import time
 import types
@@ -12,9 +14,10 @@ import pytest
 
 from support.admin import ask
 from support.clients import error_of, make_client, raw
+from support.light import LightClient
 from support.migration import PARTS, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
 from support.server import wait_for, write_configuration
-from test_account_shares import pools
+from test_account_shares import pools, waiting
 from test_request_ids import attempt
 
 
@@ -345,3 +348,20 @@ def test_a_download_reserves_memory_for_its_connection_to_the_source(source, swi
     assert read(s3, "fetched", "large") == body
     assert max(held) == 512 << 10
     wait_for(lambda: pools(own_server)["transfers"] == 0)
+
+
+def test_a_download_from_the_source_goes_on_while_uploads_hold_all_room(source, switch, own_server):
+    body = bytes(range(256)) * 8192
+    switch("crowded", [("large", body)]).create_bucket(Bucket="uploads")
+    limits = "  limits: {max_buffer_bytes: 16777216, read_timeout_seconds: 3600}\n"
+    write_configuration(own_server.configuration, limits + section(source, "crowded"))
+    s3 = make_client(own_server.restart(), read_timeout=30)
+    with contextlib.ExitStack() as stack:
+        for number in range(40):
+            fields = {"host": "{}:{}".format(*own_server.address), "content-length": str(1 << 20)}
+            LightClient(own_server.address[1]).sign("PUT", f"/uploads/{number}", "", b"", fields, "UNSIGNED-PAYLOAD")
+            head = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
+            upload = stack.enter_context(socket.create_connection(own_server.address))
+            upload.sendall(f"PUT /uploads/{number} HTTP/1.1\r\n{head}\r\n".encode() + bytes(40_000))
+        wait_for(lambda: waiting(own_server) > 0)
+        assert read(s3, "crowded", "large") == body

@@ -11,7 +11,8 @@ final class HTTP2FrameAligner: ChannelInboundHandler {
 
     private let place: HTTPPlace
     private var ends = HTTP2FrameEnds()
-    /// Input is dropped after our last GOAWAY, and while TLS closes. A parser that fails then does not end the connection, and would keep all of it.
+    /// Input is dropped after our last GOAWAY, and while TLS closes. A parser that fails then does not end the connection,
+    /// and would keep all of it.
     var isClosing = false
 
     init(place: HTTPPlace) { self.place = place }

@@ -34,7 +34,7 @@ package final class KeptMemory: Sendable {
         return true
     }
 
-    func reserveAtOnce(_ byteCount: Int) -> Bool { byteCount <= self.byteCount || setAtOnce(byteCount) }
+    package func reserveAtOnce(_ byteCount: Int) -> Bool { byteCount <= self.byteCount || setAtOnce(byteCount) }
 
     /// Waits until at least so many bytes are reserved.
     /// - Returns: false if the task was cancelled first.

@@ -7,7 +7,7 @@ import Synchronization
 /// Puts the cache in front of bodies that a reader gets from the members.
 final class CachingReader: StoredBodyReader {
     private struct Cursor {
-        /// The blocks that were read last.
+        /// What is left of the blocks that were read last.
         var run: BlockRun?
         var transferByteCount: UInt64 = 0
     }
@@ -43,10 +43,11 @@ final class CachingReader: StoredBodyReader {
             run = try await fetch(blocks, of: body)
             cache?.offer(run, transferByteCount: transferByteCount)
         }
-        cursor.withLock { $0 = Cursor(run: run, transferByteCount: transferByteCount) }
         guard let bytes = run.bytes(at: offset, maxByteCount: maxByteCount) else {
             preconditionFailure("the blocks that were read cover the offset")
         }
+        let rest = run.suffix(from: (offset + UInt64(bytes.readableBytes)) / OutsideSegments.blockByteCount)
+        cursor.withLock { $0 = Cursor(run: rest, transferByteCount: transferByteCount) }
         return bytes
     }
 

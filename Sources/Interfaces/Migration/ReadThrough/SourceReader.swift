@@ -37,10 +37,13 @@ actor SourceReader: ObjectBodyReader {
                     continue
                 }
                 // Where the client's range ends is not known here: the longer it reads, the more is asked for.
-                let count = max(UInt64(maxByteCount), min(8 * (window?.byteCount ?? 0), Self.windowByteCountMax))
-                // A window that outlasts this read keeps a connection to the source, with its buffers.
-                if min(count, object.size - offset) > UInt64(maxByteCount) {
-                    try await KeptMemory.reserve(KeptMemory.transferByteCount, ifCancelled: CancellationError())
+                var count = max(UInt64(maxByteCount), min(8 * (window?.byteCount ?? 0), Self.windowByteCountMax))
+                // A window that outlasts this read keeps a connection to the source, with its buffers. Without room for
+                // those, each read is a request of its own.
+                if min(count, object.size - offset) > UInt64(maxByteCount),
+                    KeptMemory.current.get()?.reserveAtOnce(KeptMemory.transferByteCount) == false
+                {
+                    count = UInt64(maxByteCount)
                 }
                 window = try await object.bytes(offset..<min(offset + count, object.size), checks: .init(computesMD5: false))
             }
