@@ -49,6 +49,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
     private let place: HTTPPlace
     /// Whose share the next responses count against.
     var client: MemoryShare
+    /// With TLS, until the socket first falls behind. An `OutputPacker` would cost every request time before that.
+    var lacksPacker = false
     private var context: ChannelHandlerContext?
     @safe @exclusivity(unchecked) private var mode = Mode.head
     private var held = ByteBuffer()
@@ -256,6 +258,9 @@ final class HTTPByteGuard: ChannelInboundHandler {
         uncountedByteCount += max(bytes.readableBytes, HTTPConnection.smallResponseByteCountMax)
         guard uncountedByteCount >= Self.countedByteCountMin else {
             return context.write(wrapOutboundOut(bytes), promise: promise)
+        }
+        if unsentByteCount > 0, exchange(&lacksPacker, with: false) {
+            try? context.pipeline.syncOperations.addHandler(OutputPacker(), position: .first)
         }
         let byteCount = uncountedByteCount
         uncountedByteCount = 0

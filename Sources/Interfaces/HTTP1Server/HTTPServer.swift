@@ -47,7 +47,8 @@ package final class HTTPServerPart: ServerPart, @unchecked Sendable {
         let connection = HTTPConnection(server: self, input: input, isSecure: tls != nil, place: place)
         // It reads when it wants to.
         try channel.syncOptions?.setOption(.autoRead, value: false)
-        if let tls { try channel.pipeline.syncOperations.addHandlers(PlainTextAnswer(), OutputPacker(), tls, TLSFlushLimit()) }
+        input.lacksPacker = tls != nil
+        if let tls { try channel.pipeline.syncOperations.addHandlers(PlainTextAnswer(), tls, TLSFlushLimit()) }
         try channel.pipeline.syncOperations.addHandlers(input, connection)
         return connection
     }
