@@ -1,7 +1,6 @@
 """Who may use a bucket besides its owner: policies, anonymous requests, public access blocks, CORS."""
 
 import json
-import os
 import signal
 import socket
 import struct
@@ -9,7 +8,7 @@ import struct
 import pytest
 
 from support.clients import error_of, raw
-from support.server import USERS
+from support.server import USERS, freeze
 
 
 def statement(bucket, effect="Allow", principal="*", action="s3:GetObject", path="/*", **more):
@@ -105,9 +104,8 @@ def test_a_reset_does_not_hide_the_address_from_a_policy(server, s3, bucket):
     writing = {"action": "s3:PutObject", "path": "/k"}
     put_policy(s3, bucket, statement(bucket, **writing), statement(bucket, "Deny", **writing, Condition=here))
     # The server accepts the connection only after the reset.
-    server.process.send_signal(signal.SIGSTOP)
+    freeze(server.process)
     try:
-        os.waitpid(server.process.pid, os.WUNTRACED)
         with socket.create_connection(server.address) as connection:
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             connection.sendall(f"PUT /{bucket}/k HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nx".encode())

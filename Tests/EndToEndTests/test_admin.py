@@ -18,6 +18,7 @@ import pytest
 from support.admin import ADMIN_BINARY, ask, rustfs_admin
 from support.cluster import BINARY, ENVIRONMENT, ROOT, Cluster, free_ports, wait_until
 from support.load import Load
+from support.server import freeze
 
 BUCKET = "members"
 TOKEN = "the-token-of-these-tests"
@@ -498,7 +499,7 @@ def test_the_digest_of_a_status_is_that_of_its_applied_index(own_cluster):
 def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):
     cluster = started(own_cluster())
     node = cluster.node(1)
-    os.kill(node.process.pid, signal.SIGSTOP)
+    freeze(node.process)
     try:
         run = rustfs_admin("metadata", "transfer-leadership", "--to", 2, "--timeout", 1, node=node)
         assert run.code == 2 and "may still complete" in run.err, run

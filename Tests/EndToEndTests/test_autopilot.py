@@ -10,7 +10,7 @@ import subprocess
 import pytest
 from support.admin import ask, rustfs_admin
 from support.cluster import BINARY, ENVIRONMENT, ROOT, free_port_row, wait_until
-from support.server import Server
+from support.server import Server, freeze
 from test_health import CALM
 from test_process import make_certificate
 
@@ -86,7 +86,7 @@ def test_a_node_waits_for_the_cluster_and_gets_one_id_however_often_it_asks(own_
 
     # As if an answer had been lost: the cluster admits the node while it is not listening.
     start_waiting()
-    node.process.send_signal(signal.SIGSTOP)
+    freeze(node.process)
     cluster.start()
     request = {"address": node.peer_address, "incarnation": f"{incarnation:016x}", "supported_version": cluster.node(1).status()["version"]}
     assert ask(cluster.node(1), "POST", "/join", request, token=node.token_path.read_text().strip())[1]["id"] == 2

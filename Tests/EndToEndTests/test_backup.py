@@ -5,7 +5,6 @@ import itertools
 import os
 import random
 import shutil
-import signal
 import subprocess
 import sys
 import threading
@@ -18,6 +17,7 @@ from support.admin import rustfs_admin
 from support.bodies import BLOCK_BYTES, bodies, complete_upload, flip_block, get, new_upload, put, put_part, wait_for_same_bodies
 from support.bulk import put_many
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
+from support.server import freeze
 
 KIB, MIB = 1 << 10, 1 << 20
 SIZES = [0, 1, 100, 128 * KIB, 128 * KIB + 1, BLOCK_BYTES * 3, 5 * MIB + 1]
@@ -277,7 +277,7 @@ def test_a_restore_that_was_killed_is_refused_by_name_until_it_is_removed(file, 
         # Without a pause: it is there for a moment only.
         while not marker.exists() and process.poll() is None:
             pass
-        process.send_signal(signal.SIGSTOP)
+        freeze(process)
         assert marker.exists(), "it had ended"
     finally:
         process.kill()

@@ -16,6 +16,7 @@ from support.bodies import (
 )
 from support.cluster import Cluster, wait_until
 from support.disk import SmallDisk
+from support.server import freeze
 
 BUCKET = "faults"
 KIB, MIB = 1 << 10, 1 << 20
@@ -222,7 +223,7 @@ def test_a_replica_that_stands_still_does_not_slow_a_put_and_catches_up(cluster,
     still, receiver = followers(cluster)
     body = os.urandom(50 * MIB)
     with put_in_progress(cluster, receiver, path, body) as upload:
-        still.process.send_signal(signal.SIGSTOP)
+        freeze(still.process)
         try:
             began = time.monotonic()
             upload.send(body[2 * MIB :])
@@ -266,7 +267,7 @@ def test_a_peer_that_stands_still_does_not_hold_up_a_read(own_cluster):
     reader, still = followers(cluster)
     for file in bodies(reader).values():
         file.unlink()
-    still.process.send_signal(signal.SIGSTOP)
+    freeze(still.process)
     try:
         began = time.monotonic()
         assert get(reader, path).body == body
@@ -282,7 +283,7 @@ def test_a_put_that_wants_all_nodes_fails_without_one_of_them(own_cluster):
     make_bucket(cluster.nodes[0])
     still, receiver = followers(cluster)
     path, body = f"/{BUCKET}/key", os.urandom(8 * MIB)
-    still.process.send_signal(signal.SIGSTOP)
+    freeze(still.process)
     try:
         began = time.monotonic()
         reply = put(receiver, path, body)

@@ -1,7 +1,6 @@
 """What gRPC calls, the admin port and the console leave in the access log and the audit trail."""
 
 import json
-import signal
 import socket
 import time
 
@@ -10,7 +9,7 @@ import pytest
 import requests
 from support.clients import error_of, make_client, make_user
 from support.rpc import METHODS, Store, failure, messages
-from support.server import Server, wait_for
+from support.server import Server, freeze, wait_for
 
 TOKEN = "the-token-of-the-administrators"
 BEARER = {"Authorization": f"Bearer {TOKEN}"}
@@ -172,7 +171,7 @@ def test_a_transaction_whose_client_left_without_a_quorum_is_audited(own_cluster
     store.CreateBucket(bucket="calls")
     for other in cluster.nodes:
         if other is not leader:
-            other.process.send_signal(signal.SIGSTOP)
+            freeze(other.process)
     with pytest.raises(grpc.RpcError):
         store.Commit(operations=[{"delete": {"bucket": "calls", "key": key}} for key in "ab"], timeout=0.3)
     wait_for(lambda: "gRPC deletion may have happened" in leader.log(), timeout=60)

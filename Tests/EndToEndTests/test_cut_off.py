@@ -12,6 +12,7 @@ import pytest
 from support.bodies import begin_upload
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, failure, messages
+from support.server import freeze
 
 SERVING, NOT_SERVING = b"\x08\x01", b"\x08\x02"
 SERVICE = b"\x0a\x1brustfs.metadata.v1.Metadata"
@@ -145,7 +146,7 @@ def test_neither_an_election_nor_a_freeze_fails_a_request(cluster):
     leader = cluster.wait_for_leader()
     follower, client = cluster.nodes[leader.number % 3], leader.client(60)
     with ThreadPoolExecutor() as pool:
-        leader.process.send_signal(signal.SIGSTOP)
+        freeze(leader.process)
         try:
             held = pool.submit(client.request, "PUT", "/app/held")
             assert follower.client(60).request("PUT", "/app/elected").status == 200

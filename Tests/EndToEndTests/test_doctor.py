@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 
 import pytest
@@ -15,6 +14,7 @@ from support.cluster import ROOT, wait_until
 from support.console import Console, chromium
 from support.disk import SmallDisk
 from support.keyring import encryption_section
+from support.server import freeze
 
 CALM = {"election_timeout_ms": 3000}
 SECRET = "never-to-be-shown"
@@ -62,7 +62,7 @@ def test_one_node_examines_all_others_with_or_without_a_quorum(own_cluster, tmp_
     assert fingerprint not in json.dumps(diagnosis)
 
     second.kill()
-    third.process.send_signal(signal.SIGSTOP)
+    freeze(third.process)
     wait_for(first, "failure", "health", [], "No leader", "--timeout", "1")
     wait_for(first, "failure", "health", [2, 3], "not responding", "--timeout", "1")
     run = rustfs_admin("doctor", "--timeout", "1", "--endpoint", f"127.0.0.1:{second.admin_port}", node=first)

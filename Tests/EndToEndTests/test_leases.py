@@ -1,7 +1,6 @@
 """Leases and released bodies through plain gRPC calls. Who may use them is tested on one server, the rest on three nodes."""
 
 import queue
-import signal
 import time
 
 import pytest
@@ -9,6 +8,7 @@ from support.admin import ask
 from support.clients import error_of, make_client
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, failure, messages
+from support.server import freeze
 from test_iam import allow, iam, policy, user  # noqa: F401
 from test_space import MIB, start_on_small_disk  # noqa: F401
 
@@ -230,7 +230,7 @@ def test_a_lease_survives_the_leader_and_a_restart_of_all(cluster, open_stream):
     lease, renew = hold(store, "lasting"), open_stream(store)
     assert renew(lease) == LONG
     frozen = cluster.wait_for_leader()
-    frozen.process.send_signal(signal.SIGSTOP)
+    freeze(frozen.process)
     assert renew(lease) == LONG
     frozen.kill()
 

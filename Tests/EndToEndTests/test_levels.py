@@ -11,7 +11,7 @@ from support.admin import rustfs_admin
 from support.clients import make_client, make_user, raw
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, messages
-from support.server import USERS
+from support.server import USERS, freeze
 
 LEVEL, READ, WRITE = "x-rustfs-consistency", "x-rustfs-read-consistency", "x-rustfs-write-consistency"
 WEAK = {READ: "eventual", WRITE: "eventual"}
@@ -175,7 +175,7 @@ def test_reads_without_a_quorum(trio):
     trio.proxy.apply([{"from": a, "to": b, "hold": True} for a in (1, 2, 3) for b in (1, 2, 3) if a != b])
     try:
         # Permissions age during a freeze, too.
-        brief.process.send_signal(signal.SIGSTOP)
+        freeze(brief.process)
         time.sleep(1.1)
         brief.process.send_signal(signal.SIGCONT)
         assert level(brief, "GET", "/cors/kept", user=trio.user)[0] == 503

@@ -5,13 +5,13 @@ import fcntl
 import json
 import mmap
 import os
-import signal
 import subprocess
 
 import pytest
 from support.cluster import BINARY, ENVIRONMENT, wait_until
 from support.disk import SmallDisk
 from support.light import LightClient
+from support.server import freeze
 
 
 @pytest.fixture
@@ -89,8 +89,7 @@ def test_a_shutdown_logs_a_write_that_has_lost_its_client_and_its_quorum(own_clu
     leader = cluster.wait_for_leader()
     assert leader.client().request("PUT", "/files").status == 200
     for other in set(cluster.nodes) - {leader}:
-        other.process.send_signal(signal.SIGSTOP)
-        wait_until(lambda other=other: not other.is_running(), 60, "the node is frozen")
+        freeze(other.process)
     with contextlib.closing(leader.client(timeout=1)) as client, contextlib.suppress(TimeoutError):
         client.request("DELETE", "/files")
     assert leader.stop() == 0

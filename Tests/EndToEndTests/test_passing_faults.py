@@ -18,6 +18,7 @@ from support.cluster import wait_until
 from support.disk import SmallDisk
 from support.receiver import ARN, Receiver
 from support.rpc import Store
+from support.server import freeze
 
 PATIENCE = 90
 
@@ -189,7 +190,7 @@ def test_a_busy_node_without_descriptors_survives(single):
     resource.prlimit(single.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
     # After a pause all timers fire at once, so libdispatch's monitor finds waiting tasks and opens files in /proc.
     for _ in range(4):
-        single.process.send_signal(signal.SIGSTOP)
+        freeze(single.process)
         time.sleep(1.1)
         single.process.send_signal(signal.SIGCONT)
         time.sleep(0.2)

@@ -1,7 +1,6 @@
 """Between the nodes: a secret or certificates, and strangers at the peers' port."""
 
 import os
-import signal
 import socket
 import struct
 import subprocess
@@ -12,6 +11,7 @@ import pytest
 
 from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
 from support.load import Load
+from support.server import freeze
 
 BUCKET = "peers"
 OLD, NEW = "the-first-secret-of-the-cluster", "the-second-secret-of-the-cluster"
@@ -185,7 +185,7 @@ def test_a_node_that_stops_does_not_wait_for_the_tls_farewell_of_a_peer_that_han
     cluster = own_cluster().start()
     leader = cluster.wait_for_leader()
     hanging, leaving = (node for node in cluster.nodes if node is not leader)
-    hanging.process.send_signal(signal.SIGSTOP)
+    freeze(hanging.process)
     began = time.monotonic()
     assert leaving.stop() == 0
     # NIOSSL's default is five seconds, on each of two event loops.

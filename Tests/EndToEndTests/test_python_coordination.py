@@ -11,6 +11,7 @@ import time
 import grpc
 import pytest
 from support.cluster import wait_until
+from support.server import freeze
 from test_python_client import connect
 
 # isort: split
@@ -278,7 +279,7 @@ def test_writes_that_cannot_be_repeated_wait_through_a_pause(server, bucket, poo
             lambda: client.upload_object(bucket, "b", iter([b"once"])),
         ]
         assert all(write() for write in writes)
-        server.process.send_signal(signal.SIGSTOP)
+        freeze(server.process)
         try:
             calls = [pool.submit(write) for write in writes]
             time.sleep(2)
@@ -330,7 +331,7 @@ def test_every_kind_of_call_leaves_a_frozen_leader(own_cluster, pool):
         holder.acquire()
         waiter = pool.submit(g.lock("cold", "l").acquire)
         entries(a, "cold", 2)
-        leader.process.send_signal(signal.SIGSTOP)
+        freeze(leader.process)
         expires = _nodes.now() + lease.remaining
         for call in [
             pool.submit(a.put_object, "cold", "k", b"", if_absent=True),

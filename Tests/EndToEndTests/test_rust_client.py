@@ -13,7 +13,7 @@ import boto3
 import pytest
 from support.certificates import Certificate
 from support.cluster import Cluster
-from support.server import ROOT, USERS, Server, write_configuration
+from support.server import ROOT, USERS, Server, freeze, write_configuration
 from test_python_promotion import abandon, replace
 from test_sites import promote_when_possible
 
@@ -111,9 +111,7 @@ class Driver:
         replace(self.three)
 
     def freeze(self, endpoint):
-        process = self._node(endpoint).process
-        process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+        freeze(self._node(endpoint).process)
 
     def cut(self, endpoint):
         number = self._node(endpoint).number

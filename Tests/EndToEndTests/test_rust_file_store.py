@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from support.clients import make_client
 from support.cluster import wait_until
-from support.server import ROOT, USERS
+from support.server import ROOT, USERS, freeze
 from test_python_client import connect
 
 PROGRAM = ROOT / os.environ.get("CARGO_TARGET_DIR", ".build/cargo") / "debug" / "examples" / "file_store"
@@ -103,7 +103,7 @@ def killed(cluster, node):
 
 @contextlib.contextmanager
 def frozen(cluster, node):
-    node.process.send_signal(signal.SIGSTOP)
+    freeze(node.process)
     yield
     node.process.send_signal(signal.SIGCONT)
 
@@ -161,7 +161,7 @@ def freeze_during_a_put(store, key, s3, bucket):
         text = f"{key}-{attempt}" + "x" * 500_000
         store.send(f"put {key} {text}")
         while not select.select([store.process.stdout], [], [], 0.0005)[0]:
-            store.process.send_signal(signal.SIGSTOP)
+            freeze(store.process)
             # A write of our own lets one that the store has already sent finish.
             s3.put_object(Bucket=bucket, Key="barrier")
             if set(pending(s3, bucket)) - others:

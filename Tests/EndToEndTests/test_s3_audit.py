@@ -4,7 +4,6 @@ import collections
 import datetime
 import json
 import select
-import signal
 import urllib.parse
 import uuid
 
@@ -14,7 +13,7 @@ from botocore.auth import S3SigV4QueryAuth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from support.clients import connect, error_of, head_bytes, make_client, make_user, raw, signed_headers
-from support.server import USERS, Server, wait_for, write_configuration
+from support.server import USERS, Server, freeze, wait_for, write_configuration
 from test_iam import allow, policy, session_client
 
 BYPASS = {"x-amz-bypass-governance-retention": "true"}
@@ -308,7 +307,7 @@ def test_an_unknown_outcome_is_audited_even_if_the_client_has_left(own_cluster):
     s3.create_bucket(Bucket="vault")
     s3.put_object(Bucket="vault", Key="k")
     for follower in set(cluster.nodes) - {leader}:
-        follower.process.send_signal(signal.SIGSTOP)
+        freeze(follower.process)
     with connect(leader) as connection:
         connection.sendall(head_bytes("DELETE", "/vault/k", signed_headers(leader, "DELETE", "/vault/k", BYPASS)))
     assert error_of(lambda: s3.delete_objects(Bucket="vault", Delete={"Objects": [{"Key": "batched"}]}))[0] >= 500

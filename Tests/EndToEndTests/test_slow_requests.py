@@ -19,6 +19,7 @@ from support.clients import make_client
 from support.cluster import Cluster, wait_until
 from support.outside import stores_section
 from support.rpc import Store, messages
+from support.server import freeze
 from test_vault_answers import Transit
 
 THRESHOLD_MS = 200
@@ -197,9 +198,8 @@ def alone(node):
     node.cluster.wait_until_equal()
     with contextlib.ExitStack() as frozen:
         for other in set(node.cluster.nodes) - {node}:
-            other.process.send_signal(signal.SIGSTOP)
+            freeze(other.process)
             frozen.callback(other.process.send_signal, signal.SIGCONT)
-            wait_until(lambda other=other: not other.is_running(), 60, "the node is frozen")
         yield
 
 

@@ -10,6 +10,7 @@ import pytest
 import requests
 from support.admin import ADMIN_BINARY, ask, rustfs_admin
 from support.cluster import ENVIRONMENT, Cluster, wait_until
+from support.server import freeze
 
 TOKEN = "a-token-for-tracing-requests"
 WITH_TOKEN = {"RUSTFS_ADMIN_TOKEN": TOKEN}
@@ -193,7 +194,7 @@ def test_a_trace_follows_all_nodes_through_failures(own_cluster, trace):
     narrow.wait_for("node=3")
     assert all("node=3" in line for line in narrow.stop())
 
-    third.process.send_signal(signal.SIGSTOP)
+    freeze(third.process)
     first.kill()
     tracer.wait_for("Node 1 is not traced")
     tracer.wait_for("Node 3 is not traced")

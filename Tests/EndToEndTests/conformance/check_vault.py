@@ -15,6 +15,7 @@ from support.admin import ask
 from support.clients import error_of
 from support.cluster import ROOT, free_port_row, wait_until
 from support.keys import Objects, new_key, rewrap, unavailable, wait_for_gauge
+from support.server import freeze
 
 ROOT_TOKEN = "root-of-this-test"
 POLICY = re.search(r"```hcl\n(.*?)```", (ROOT / "docs/operations/encryption.md").read_text(), re.DOTALL)[1]
@@ -153,7 +154,7 @@ def test_the_node_names_each_outage_serves_the_rest_and_recovers(vault, own_clus
     fails("sealed")
     vault.call("sys/unseal", key=re.search(r"Unseal Key: ([\w+/=]+)", vault.log.read_text())[1])
     recovers()
-    vault.process.send_signal(signal.SIGSTOP)
+    freeze(vault.process)
     fails("timed out")
     vault.process.send_signal(signal.SIGCONT)
     recovers()

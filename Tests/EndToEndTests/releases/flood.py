@@ -14,6 +14,7 @@ import time
 from support.clients import make_client
 from support.cluster import Cluster, wait_until
 from support.rpc import Store
+from support.server import freeze
 
 from releases import ARCHIVES, SECRET
 
@@ -40,7 +41,7 @@ def write_archive(directory: pathlib.Path) -> None:
         for client in clients:
             client.Commit(operations=reads[:1])
         # They wait for a quorum together, so the session must keep all their results at once.
-        peer.process.send_signal(signal.SIGSTOP)
+        freeze(peer.process)
         calls = [pool.submit(clients[number % len(clients)].Commit, operations=reads) for number in range(COUNT)]
         time.sleep(4)
         peer.process.send_signal(signal.SIGCONT)

@@ -171,6 +171,16 @@ class Server:
         )
 
 
+def freeze(process):
+    """Stops a child process, and returns once all its threads have stopped.
+
+    The kernel hands SIGSTOP to one thread. Until that thread gets a core, the others go on, and a follower can still acknowledge a write.
+    """
+    process.send_signal(signal.SIGSTOP)
+    if process.returncode is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def wait_for(condition, timeout=20, what="condition"):
     """Waits until `condition()` is true; fails with `what` otherwise."""
     deadline = time.monotonic() + timeout
