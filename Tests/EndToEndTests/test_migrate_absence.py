@@ -55,7 +55,9 @@ def test_a_false_404_does_not_let_a_write_hide_the_object(source, switch, own_se
 
 def test_a_wrong_listing_does_not_cut_the_history_of_a_key(source, switch, own_server):
     keys = ["empty", "short", "always/empty"]
-    s3 = switch("cut", [(key, body) for key in keys for body in (b"1", b"2")], versioned=True)
+    switch("cut", [(key, body) for key in keys for body in (b"1", b"2")], versioned=True)
+    # A node asks again only within half a second. After that, it leaves the retry to its client.
+    s3 = make_client(own_server, retries={"max_attempts": 1})
     for change in (empty, short):
         misanswer(source, "versions=", change)
         s3.put_object(Bucket="cut", Key=change.__name__, Body=b"3")
