@@ -104,8 +104,11 @@ extension BucketCopy {
 
     /// Oldest first, and not empty. MinIO does list `a/b/c` for the prefix `a/b/`, but of `a/b` it tells only the newest version.
     func history(ofUnlisted key: ObjectKey, in bucket: String, isVersioned: Bool) async throws -> [SourceVersion] {
-        let listed = isVersioned ? try await source.confirmedHistory(of: key, in: bucket) : []
-        guard listed.isEmpty else { return listed }
+        if isVersioned, case var history = try await SourceHistory(source, bucket: bucket, key: key), !history.isEmpty {
+            var versions: [SourceVersion] = []
+            for index in 0..<history.count { versions.append(try await history.version(at: index)) }
+            return versions
+        }
         guard let object = try await SourceObject.find(source, bucket: bucket, key: key) else {
             throw MigrationError("the source has no such object")
         }

@@ -90,7 +90,7 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
 
     private func isAtSource(_ key: ObjectKey) async throws -> Bool {
         if try await SourceObject.find(source, bucket: info.name, key: key) != nil { return true }
-        if info.versioning == .enabled { return try await !source.confirmedHistory(of: key, in: info.name).isEmpty }
+        if info.versioning == .enabled { return try await confirmed { try await source.listsVersions(of: key, in: info.name) } }
         return try await source.lists(key, in: info.name)
     }
 
@@ -140,25 +140,33 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
             if try await needsNote(key) { try await step.commit([]) }
             return
         }
-        let history = info.versioning == .enabled ? try await source.confirmedHistory(of: key, in: info.name) : []
-        // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
-        if history.isEmpty {
-            guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
-                if note == .untouched { throw EngineError(.noSuchKey) }
-                return try await step.commit([])
-            }
-            if info.versioning == .enabled, try await !source.mayHide(key, in: info.name) {
-                throw MigrationError("it serves a key, but lists none of its versions", kind: .unreachable)
-            }
-            if try await !object.copy(to: step) { unchecked() }
-            return
+        let copiedCount = Int(clamping: note.etag.low)
+        if info.versioning == .enabled {
+            var history = try await SourceHistory(source, bucket: info.name, key: key, from: copiedCount)
+            if !history.isEmpty { return try await copy(&history, of: key, from: copiedCount, to: &step, unchecked) }
         }
+        // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
+        guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
+            if note == .untouched { throw EngineError(.noSuchKey) }
+            return try await step.commit([])
+        }
+        if info.versioning == .enabled, try await !source.mayHide(key, in: info.name) {
+            throw MigrationError("it serves a key, but lists none of its versions", kind: .unreachable)
+        }
+        if try await !object.copy(to: step) { unchecked() }
+    }
+
+    private func copy(
+        _ history: inout SourceHistory, of key: ObjectKey, from start: Int, to step: inout EngineTarget<Engine>,
+        _ unchecked: () -> Void
+    ) async throws {
         // The newest one in any case, even if the source has lost versions since the first ones were taken.
-        for index in min(Int(clamping: note.etag.low), history.count - 1)..<history.count {
+        for index in min(start, history.count - 1)..<history.count {
+            let version = try await history.version(at: index)
             step.new = index == history.count - 1 ? .settled : .partial(UInt64(index + 1))
-            if history[index].isDeleteMarker {
+            if version.isDeleteMarker {
                 try await step.commit([.deleteObject(DeleteObject(bucket: reference, key: key, owner: info.owner))])
-            } else if try await !SourceObject(source, bucket: info.name, listed: history[index]).copy(to: step) {
+            } else if try await !SourceObject(source, bucket: info.name, listed: version).copy(to: step) {
                 unchecked()
             }
             step.old = step.new

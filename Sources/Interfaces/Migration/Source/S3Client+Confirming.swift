@@ -14,17 +14,6 @@ extension S3Client {
         try await confirmed { try await setting(name, of: bucket) }
     }
 
-    /// All versions of a key, oldest first, as two listings in a row have them.
-    func confirmedHistory(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
-        try await retrying(with: backoff) {
-            let first = try await history(of: key, in: bucket)
-            guard try await history(of: key, in: bucket) == first else {
-                throw MigrationError("two listings of a key's versions differ", kind: .unreachable)
-            }
-            return first
-        }
-    }
-
     /// Whether a listing has an object of exactly this key.
     func lists(_ key: ObjectKey, in bucket: String) async throws -> Bool {
         // Asked for one key, MinIO looks the prefix up as an object, and repeats it.
@@ -33,11 +22,18 @@ extension S3Client {
         return try await listing.nextKey() == key
     }
 
+    /// Whether a listing has a version or a delete marker of exactly this key.
+    func listsVersions(of key: ObjectKey, in bucket: String) async throws -> Bool {
+        var listing = SourceListing(self, bucket: bucket, versionsOf: key)
+        return try await listing.nextKey() == key
+    }
+
     /// Whether there is a reason for listings to lack the key: MinIO hides `a/b` while it has any version of `a`.
     func mayHide(_ key: ObjectKey, in bucket: String) async throws -> Bool {
         for end in key.bytes.indices.dropFirst() where key.bytes[end] == UInt8(ascii: "/") {
+            let above = ObjectKey(validated: Array(key.bytes[..<end]))
             do {
-                if try await !history(of: ObjectKey(validated: Array(key.bytes[..<end])), in: bucket).isEmpty { return true }
+                if try await listsVersions(of: above, in: bucket) { return true }
             } catch let error as MigrationError where error.status == 501 { return false }
         }
         return false

@@ -3,7 +3,7 @@ import S3Requests
 
 /// Goes through a bucket, page by page or key by key.
 struct SourceListing {
-    /// A key's history is held in memory. MinIO allows a tenth of this by default.
+    /// `rustfs-admin` holds a key's history in memory. MinIO allows a tenth of this by default.
     private static let versionCountMax = 100_000
 
     private let client: S3Client
@@ -26,6 +26,11 @@ struct SourceListing {
         query["encoding-type"] = "url"
         if withVersions { query["versions"] = "" } else { query["list-type"] = "2" }
         request = S3Client.Request(bucket: bucket, query: query)
+    }
+
+    /// Begins with this key if the source has it, and goes on with others that start with it.
+    init(_ client: S3Client, bucket: String, versionsOf key: ObjectKey) {
+        self.init(client, bucket: bucket, withVersions: true, query: ["prefix": key.description, "max-keys": "100"])
     }
 
     mutating func nextPage() async throws -> SourcePage? {
@@ -54,16 +59,23 @@ struct SourceListing {
         return pending.first?.key
     }
 
+    /// Goes through the versions of this key, newest first, if it is the next one.
+    mutating func readVersions(of key: ObjectKey, _ visit: (SourceVersion) -> Void) async throws {
+        var count = 0
+        while try await nextKey() == key {
+            count += 1
+            guard count <= Self.versionCountMax else {
+                throw MigrationError("a key has more than \(Self.versionCountMax) versions")
+            }
+            visit(pending.removeFirst())
+        }
+    }
+
     /// All versions of the next key, oldest first.
     mutating func nextHistory() async throws -> [SourceVersion]? {
         guard let key = try await nextKey() else { return nil }
         var history: [SourceVersion] = []
-        while try await nextKey() == key {
-            history.append(pending.removeFirst())
-            guard history.count <= Self.versionCountMax else {
-                throw MigrationError("a key has more than \(Self.versionCountMax) versions")
-            }
-        }
+        try await readVersions(of: key) { history.append($0) }
         keyCount += 1
         awaited.remove(key)
         return history.reversed()
@@ -91,8 +103,7 @@ extension S3Client {
 
     /// All versions of one key, oldest first.
     func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
-        var listing = SourceListing(
-            self, bucket: bucket, withVersions: true, query: ["prefix": key.description, "max-keys": "100"])
+        var listing = SourceListing(self, bucket: bucket, versionsOf: key)
         return try await listing.nextKey() == key ? try await listing.nextHistory() ?? [] : []
     }
 }

@@ -1,0 +1,71 @@
+import MetadataState
+import S3Requests
+
+/// The versions of one key at another server, oldest first, as two listings in a row have them.
+///
+/// A node copies many keys at a time, and one history can take over 100 MB. So only one part is kept, and the key is listed again for
+/// the next. Parts are counted from the newest version, so that they stay the same when the source expires versions that were copied.
+struct SourceHistory {
+    private static var versionsPerPart: Int { 500 }
+
+    private struct Listing {
+        var count = 0
+        /// One for each part.
+        var hashes: [Int] = []
+        /// The part that is kept, by the number of newer versions.
+        var kept: [Int: SourceVersion] = [:]
+    }
+
+    private let client: S3Client
+    private let bucket: String
+    private let key: ObjectKey
+    private var confirmed = Listing()
+
+    var count: Int { confirmed.count }
+    var isEmpty: Bool { confirmed.count == 0 }
+
+    /// - Parameter start: the index of the first version that will be asked for.
+    init(_ client: S3Client, bucket: String, key: ObjectKey, from start: Int = 0) async throws {
+        (self.client, self.bucket, self.key) = (client, bucket, key)
+        confirmed = try await retrying(with: client.backoff) {
+            let first = try await list(keeping: nil)
+            let second = try await list(keeping: max(0, first.count - 1 - start) / Self.versionsPerPart)
+            guard second.hashes == first.hashes else { throw Self.difference }
+            return second
+        }
+    }
+
+    mutating func version(at index: Int) async throws -> SourceVersion {
+        let newerCount = count - 1 - index
+        if let version = confirmed.kept[newerCount] { return version }
+        let part = newerCount / Self.versionsPerPart
+        return try await retrying(with: client.backoff) {
+            let again = try await list(keeping: part)
+            guard let version = again.kept[newerCount], again.hashes[part] == confirmed.hashes[part] else {
+                throw Self.difference
+            }
+            confirmed.kept = again.kept
+            return version
+        }
+    }
+
+    private static var difference: MigrationError {
+        MigrationError("two listings of a key's versions differ", kind: .unreachable)
+    }
+
+    private func list(keeping keptPart: Int?) async throws -> Listing {
+        var found = Listing()
+        var listing = SourceListing(client, bucket: bucket, versionsOf: key)
+        try await listing.readVersions(of: key) { version in
+            let part = found.count / Self.versionsPerPart
+            if part == found.hashes.count { found.hashes.append(0) }
+            var hasher = Hasher()
+            hasher.combine(found.hashes[part])
+            hasher.combine(version)
+            found.hashes[part] = hasher.finalize()
+            if part == keptPart { found.kept[found.count] = version }
+            found.count += 1
+        }
+        return found
+    }
+}

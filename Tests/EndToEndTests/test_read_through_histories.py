@@ -1,0 +1,76 @@
+"""A node copies a key's versions from a read-through source without holding the whole list of them."""
+
+# ruff: noqa: F811
+import concurrent.futures
+import threading
+from urllib.parse import parse_qsl, urlsplit
+
+from support.clients import make_client, raw
+from support.migration import read, running_source, source  # noqa: F401
+from support.server import wait_for
+from test_read_through import switch, without_source  # noqa: F401
+
+PAGE = 500
+
+
+def page_of(target, ids):
+    """The answer to a listing of one key's versions. `ids` go from the oldest to the newest, and numbers are delete markers."""
+    query = dict(parse_qsl(urlsplit(target).query))
+    key, end = query["prefix"], int(query.get("version-id-marker", len(ids)))
+    start = max(0, end - PAGE)
+    entries = [
+        f"<{name}><Key>{key}</Key><VersionId>{each}</VersionId><LastModified>2020-01-01T00:00:00Z</LastModified><Size>1</Size></{name}>"
+        for each in reversed(ids[start:end]) for name in ["DeleteMarker" if isinstance(each, int) else "Version"]]
+    more = f"<IsTruncated>{'true' if start else 'false'}</IsTruncated>"
+    more += f"<NextKeyMarker>{key}</NextKeyMarker><NextVersionIdMarker>{start}</NextVersionIdMarker>"
+    return 200, f"<ListVersionsResult>{''.join(entries)}{more}</ListVersionsResult>".encode()
+
+
+def test_copies_of_long_histories_take_little_memory(source, switch, own_server):
+    switch("long", [], versioned=True)
+    keys, ids = [f"{number}{'k' * 1000}" for number in range(4)], [f"v{number}" for number in range(20_000)]
+    copying, release = [], threading.Event()
+
+    def fault(method, target, *_):
+        if "versions=" in target:
+            return page_of(target, ids)
+        copying.append(target)
+        release.wait(120)
+        return 403, b""
+
+    source.fault = fault
+    before = own_server.resident_bytes()
+    with concurrent.futures.ThreadPoolExecutor(len(keys)) as pool:
+        calls = [pool.submit(raw, own_server, "DELETE", f"/long/{key}") for key in keys]
+        try:
+            wait_for(lambda: len(copying) >= len(keys) or any(call.done() for call in calls), 120, "all copies have begun")
+            assert [call.result().body for call in calls if call.done()] == []
+            # The keys of these versions alone come to 80 MB.
+            assert own_server.resident_bytes() - before < 60_000_000
+        finally:
+            release.set()
+    assert all("versionId=v0" in target for target in copying)
+
+
+def test_a_long_history_arrives_whole_although_a_later_listing_is_wrong(source, switch, own_server):
+    switch("parts", [], versioned=True)
+    # Objects stand on both sides of each point at which the node lists the key again, and delete markers fill the rest.
+    ids, objects = list(range(1003)), [0, 2, 3, 502, 503, 1002]
+    for index in objects:
+        ids[index] = source.s3.put_object(Bucket="parts", Key="k", Body=b"%d" % index)["VersionId"]
+    listings = []
+
+    def fault(method, target, *_):
+        if "versions=" not in target:
+            return None
+        if "key-marker" not in target:
+            listings.append(target)
+        return page_of(target, ids[:-1] if len(listings) == 3 else ids)
+
+    source.fault = fault
+    make_client(own_server, retries={"max_attempts": 1}).put_object(Bucket="parts", Key="k", Body=b"ours")
+    s3 = without_source(own_server)
+    pages = s3.get_paginator("list_object_versions").paginate(Bucket="parts", MaxKeys=1)
+    found = [read(s3, "parts", "k", VersionId=page["Versions"][0]["VersionId"]) if "Versions" in page else None for page in pages]
+    assert found[::-1] == [b"%d" % index if index in objects else None for index in range(len(ids))] + [b"ours"]
+    assert len(listings) > 4
