@@ -43,7 +43,7 @@ def test_copies_of_long_histories_take_little_memory(source, switch, own_server)
     with concurrent.futures.ThreadPoolExecutor(len(keys)) as pool:
         calls = [pool.submit(raw, own_server, "DELETE", f"/long/{key}") for key in keys]
         try:
-            wait_for(lambda: len(copying) >= len(keys) or any(call.done() for call in calls), 120, "all copies have begun")
+            wait_for(lambda: len(copying) >= len(keys) or any(call.done() for call in calls), 60, "all copies have begun")
             assert [call.result().body for call in calls if call.done()] == []
             # The keys of these versions alone come to 80 MB.
             assert own_server.resident_bytes() - before < 60_000_000

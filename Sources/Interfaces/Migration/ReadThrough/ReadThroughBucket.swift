@@ -90,8 +90,10 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
 
     private func isAtSource(_ key: ObjectKey) async throws -> Bool {
         if try await SourceObject.find(source, bucket: info.name, key: key) != nil { return true }
-        if info.versioning == .enabled { return try await confirmed { try await source.listsVersions(of: key, in: info.name) } }
-        return try await source.lists(key, in: info.name)
+        guard info.versioning == .enabled else { return try await source.lists(key, in: info.name) }
+        // One listing that lacks the key may be wrong.
+        for _ in 0..<2 where try await source.listsVersions(of: key, in: info.name) { return true }
+        return false
     }
 
     /// The source may deny a key wrongly, so it is only asked when there are no notes to spare.

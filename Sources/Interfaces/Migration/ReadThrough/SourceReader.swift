@@ -45,7 +45,12 @@ actor SourceReader: ObjectBodyReader {
                 {
                     count = UInt64(maxByteCount)
                 }
-                window = try await object.bytes(offset..<min(offset + count, object.size), checks: .init(computesMD5: false))
+                count = min(count, object.size - offset)
+                window = try await object.bytes(offset..<offset + count, checks: .init(computesMD5: false))
+                // Such a request must not outlast this read either.
+                while count <= maxByteCount, pending.readableBytes < count, let bytes = try await window?.next() {
+                    pending.writeImmutableBuffer(bytes)
+                }
             }
         } catch { throw EngineError(readingThrough: error, logger) }
         let bytes = pending.readSlice(length: min(maxByteCount, pending.readableBytes)) ?? ByteBuffer()

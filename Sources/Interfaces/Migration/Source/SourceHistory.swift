@@ -3,8 +3,8 @@ import S3Requests
 
 /// The versions of one key at another server, oldest first, as two listings in a row have them.
 ///
-/// A node copies many keys at a time, and one history can take over 100 MB. So only one part is kept, and the key is listed again for
-/// the next. Parts are counted from the newest version, so that they stay the same when the source expires versions that were copied.
+/// A node copies many keys at a time, and one history can take over 100 MB. So only one part is kept, and the key is listed again as
+/// far as the next one. Parts are counted from the newest version, where a listing begins.
 struct SourceHistory {
     private static var versionsPerPart: Int { 500 }
 
@@ -40,7 +40,7 @@ struct SourceHistory {
         if let version = confirmed.kept[newerCount] { return version }
         let part = newerCount / Self.versionsPerPart
         return try await retrying(with: client.backoff) {
-            let again = try await list(keeping: part)
+            let again = try await list(keeping: part, atMost: (part + 1) * Self.versionsPerPart)
             guard let version = again.kept[newerCount], again.hashes[part] == confirmed.hashes[part] else {
                 throw Self.difference
             }
@@ -53,10 +53,10 @@ struct SourceHistory {
         MigrationError("two listings of a key's versions differ", kind: .unreachable)
     }
 
-    private func list(keeping keptPart: Int?) async throws -> Listing {
+    private func list(keeping keptPart: Int?, atMost wanted: Int = .max) async throws -> Listing {
         var found = Listing()
         var listing = SourceListing(client, bucket: bucket, versionsOf: key)
-        try await listing.readVersions(of: key) { version in
+        try await listing.readVersions(of: key, atMost: wanted) { version in
             let part = found.count / Self.versionsPerPart
             if part == found.hashes.count { found.hashes.append(0) }
             var hasher = Hasher()

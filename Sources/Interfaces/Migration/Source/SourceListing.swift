@@ -60,9 +60,9 @@ struct SourceListing {
     }
 
     /// Goes through the versions of this key, newest first, if it is the next one.
-    mutating func readVersions(of key: ObjectKey, _ visit: (SourceVersion) -> Void) async throws {
+    mutating func readVersions(of key: ObjectKey, atMost wanted: Int = .max, _ visit: (SourceVersion) -> Void) async throws {
         var count = 0
-        while try await nextKey() == key {
+        while count < wanted, try await nextKey() == key {
             count += 1
             guard count <= Self.versionCountMax else {
                 throw MigrationError("a key has more than \(Self.versionCountMax) versions")
