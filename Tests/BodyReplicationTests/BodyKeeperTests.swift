@@ -6,6 +6,7 @@ import FileAccess
 import FileAccessTestKit
 import NIOCore
 import ObjectDataStore
+import Synchronization
 import Testing
 
 @Suite("The keeper of a replica's bodies", .timeLimit(.minutes(2)))
@@ -41,6 +42,20 @@ struct BodyKeeperTests {
             node.disk.setAvailableByteCount(1 << 30)
             try await node.clock.run { node.status.state == .idle }
             #expect(await node.has(body))
+        }
+    }
+
+    @Test("A short read of a missing body fetches only its block, and waits for busy peers", arguments: [false, true])
+    func shortRead(peersAreBusy: Bool) async throws {
+        try await BodyNode.withCluster { node, peers in
+            let body = try await node.put()
+            await node.files.delete([body.id])
+            for peer in peers where peersAreBusy { peer.disk.inject(.failure(.tooManyOpenFiles), atNext: "open") }
+            node.receivedByteCount.withLock { $0 = 0 }
+            let reader = ReplicatedBodyStore(node.keeper, requirement: .majority).makeReader(for: .request)
+            let bytes = try await reader.read(body, at: 99_000, maxByteCount: 9000)
+            #expect(bytes == BodyNode.content.getSlice(at: 99_000, length: 9000))
+            #expect(node.receivedByteCount.withLock { $0 } < BodyFormat.blockByteCount + 1000)
         }
     }
 

@@ -33,6 +33,7 @@ final class BodyNode: PeerTransportDelegate, Sendable {
     let exchange: BodyExchange
     let keeper: BodyKeeper
     let workers: WorkerRunner
+    let receivedByteCount = Mutex(0)
     private let transport: PeerTransport
     private let quorum = Quorum()
     /// Nil while the node listens.
@@ -198,7 +199,8 @@ final class BodyNode: PeerTransportDelegate, Sendable {
     // MARK: PeerTransportDelegate
 
     func received(_ body: ByteBuffer, from peer: PeerIdentity, lane: PeerLane, version: UInt16) -> Bool {
-        ignoredCount.withLock { ($0? += 1) != nil } || exchange.received(body, from: peer)
+        receivedByteCount.withLock { $0 += body.readableBytes }
+        return ignoredCount.withLock { ($0? += 1) != nil } || exchange.received(body, from: peer)
     }
 
     func readCompleted() {}

@@ -100,13 +100,12 @@ package final class BodyKeeper: BodyFallback {
                 throw failure.reported
             }
         }
-        let start = offset / UInt64(BodyFormat.blockByteCount) * UInt64(BodyFormat.blockByteCount)
-        var count = Int(min(UInt64(BodyMessage.readByteCountMax), body.length - start))
+        var count = maxByteCount
         let damagedBlock: UInt64? = if case .damaged(_, let block, _) = error { block } else { nil }
-        if let damagedBlock, damagedBlock >= start / UInt64(BodyFormat.blockByteCount) {
+        if let damagedBlock, damagedBlock >= offset / UInt64(BodyFormat.blockByteCount) {
             // Not beyond it: what follows is read here, so that other damage is met, too.
             let end = (damagedBlock + 1) * UInt64(BodyFormat.blockByteCount)
-            count = Int(min(UInt64(count), end - start))
+            count = Int(min(UInt64(count), end - offset))
         }
         func refetch(isUrgent: Bool) {
             if case .missing = error { return ledger.suspectLoss(of: body, isUrgent: isUrgent) }
@@ -120,8 +119,7 @@ package final class BodyKeeper: BodyFallback {
         }
         let answer: BodyBytes
         do throws(BodyFailure) {
-            answer = try await exchange.fetch(body.id, at: start, byteCount: count).bytes
-            guard answer.length == body.length else { throw .damaged }
+            answer = try await PeerBodyReader(self).blocks(of: body, covering: offset, maxByteCount: count)
         } catch let failure {
             refetch(isUrgent: false)
             // A reader's view may be older than the deletion on every other node.
@@ -132,9 +130,7 @@ package final class BodyKeeper: BodyFallback {
         }
         counts.withLock { $0.remoteReads += 1 }
         if let damagedBlock { await repair(body, block: damagedBlock, from: answer) }
-        var bytes = answer.bytes
-        bytes.moveReaderIndex(forwardBy: Int(offset - start))
-        return bytes.readSlice(length: min(maxByteCount, bytes.readableBytes)) ?? ByteBuffer()
+        return answer.slice(at: offset, maxByteCount: maxByteCount)
     }
 
     /// Writes a damaged block anew; where that does not help, the whole body is fetched.

@@ -20,36 +20,46 @@ final class PeerBodyReader: StoredBodyReader {
     func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
         let waiting = Phase.replication.enter()
         defer { waiting.end() }
-        let (block, pieceMax) = (UInt64(BodyFormat.blockByteCount), BodyMessage.readByteCountMax)
-        let start = offset / block * block
-        let end = min(body.length, BodyFormat.blockCount(length: offset + UInt64(min(maxByteCount, pieceMax))) * block)
-        var bytes: ByteBuffer
-        do throws(BodyFailure) { bytes = try await fetch(body, at: start, byteCount: min(Int(end - start), pieceMax)) } catch {
+        let answer: BodyBytes
+        do throws(BodyFailure) { answer = try await blocks(of: body, covering: offset, maxByteCount: maxByteCount) } catch {
             if error != .busy, await keeper.isLost(body.id) { throw BodyStoreError(reported: .lostBody, isLoss: true) }
             let reported = EngineError(
                 error == .damaged ? .corruption : .unavailable, "no member can send the body \(body.id): \(error)")
             throw BodyStoreError(reported: reported, isLoss: error == .missing || error == .damaged)
         }
         keeper.counts.withLock { $0.remoteReads += 1 }
-        bytes.moveReaderIndex(forwardBy: Int(offset - start))
-        return bytes.readSlice(length: min(maxByteCount, bytes.readableBytes)) ?? ByteBuffer()
+        return answer.slice(at: offset, maxByteCount: maxByteCount)
     }
 
-    /// Waits for peers that are busy, because a response that has begun can only break off.
-    private func fetch(_ body: StoredBody, at offset: UInt64, byteCount: Int) async throws(BodyFailure) -> ByteBuffer {
+    /// The blocks that a read needs, or the first of them. It waits for peers that are busy, because a response that has begun can
+    /// only break off.
+    func blocks(of body: StoredBody, covering offset: UInt64, maxByteCount: Int) async throws(BodyFailure) -> BodyBytes {
+        let (block, pieceMax) = (UInt64(BodyFormat.blockByteCount), BodyMessage.readByteCountMax)
+        let start = offset / block * block
+        let end = min(body.length, BodyFormat.blockCount(length: offset + UInt64(min(maxByteCount, pieceMax))) * block)
+        let byteCount = min(Int(end - start), pieceMax)
         let exchange = keeper.exchange
         let deadline = BootClock.now.adding(milliseconds: exchange.settings.readMilliseconds)
         let preferred = lastPeer.withLock { $0 }
         while true {
             do throws(BodyFailure) {
-                let (answer, peer) = try await exchange.fetch(body.id, at: offset, byteCount: byteCount, preferring: preferred)
+                let (answer, peer) = try await exchange.fetch(body.id, at: start, byteCount: byteCount, preferring: preferred)
                 guard answer.length == body.length else { throw .damaged }
                 lastPeer.withLock { $0 = peer }
-                return answer.bytes
+                return answer
             } catch {
                 guard error == .busy, BootClock.now < deadline, !Task.isCancelled else { throw error }
                 try? await Task.sleep(for: .milliseconds(exchange.settings.tickMilliseconds))
             }
         }
+    }
+}
+
+extension BodyBytes {
+    /// - Parameter start: an offset in the body that these bytes cover.
+    func slice(at start: UInt64, maxByteCount: Int) -> ByteBuffer {
+        var rest = bytes
+        rest.moveReaderIndex(forwardBy: Int(start - offset))
+        return rest.readSlice(length: min(maxByteCount, rest.readableBytes)) ?? ByteBuffer()
     }
 }
