@@ -1,7 +1,11 @@
 """What a connection or a call keeps in memory is either small or counted."""
 
+import concurrent.futures
 import contextlib
+import http.client
 import os
+import pathlib
+import re
 import select
 import socket
 import ssl
@@ -244,3 +248,47 @@ def test_a_stalled_download_keeps_little_more_than_is_counted(start, own_server,
             time.sleep(0.5)
             sizes.append(server.resident_bytes() - pools(server)["buffers"])
     assert (sizes[1] - sizes[0]) / 30 < (250_000 if encrypted else 100_000)
+
+
+def allocated_per_stalled_connection(server, connections, request):
+    """Sends the request on each connection until responses wait for the client. The resident size would miss untouched pages."""
+
+    def allocated_bytes():
+        return int(re.search(r"VmData:\s+(\d+)", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) * 1024
+
+    def send_until_stalled(connection):
+        connection.settimeout(2)
+        with contextlib.suppress(TimeoutError):
+            while True:
+                connection.sendall(request * 20)
+
+    before = allocated_bytes()
+    for connection in connections:
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65_536)
+    with concurrent.futures.ThreadPoolExecutor(len(connections)) as pool:
+        list(pool.map(send_until_stalled, connections))
+    return (allocated_bytes() - before) // len(connections)
+
+
+def test_short_responses_behind_a_large_one_do_not_each_keep_its_tls_buffer(start):
+    server = start(tls=True)
+    assert client(server).request("PUT", "/bucket/large", body=bytes(58_000)).status == 200
+    with contextlib.ExitStack() as stack:
+        connections = [
+            stack.enter_context(server.tls.wrap_socket(connect(server, "127.0.0.1", 4096), server_hostname="127.0.0.1"))
+            for _ in range(60)]
+        for connection in connections:
+            connection.sendall(signed_get(server, "/bucket/large"))
+            reply = http.client.HTTPResponse(connection)
+            reply.begin()
+            assert len(reply.read()) == 58_000
+        assert allocated_per_stalled_connection(server, connections, signed_get(server, "/bucket")) < 1_800_000
+
+
+def test_short_ranges_that_wait_for_the_client_do_not_keep_their_blocks(start):
+    server = start()
+    assert client(server).request("PUT", "/bucket/large", body=bytes(MIB)).status == 200
+    request = signed_get(server, "/bucket/large").replace(b"\r\n", b"\r\nrange: bytes=0-8999\r\n", 1)
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(connect(server, "127.0.0.1", 4096)) for _ in range(60)]
+        assert allocated_per_stalled_connection(server, connections, request) < 1_200_000

@@ -49,7 +49,7 @@ final class HTTPByteGuard: ChannelInboundHandler {
     private let place: HTTPPlace
     /// Whose share the next responses count against.
     var client: MemoryShare
-    /// With TLS, until the socket first falls behind. An `OutputPacker` would cost every request time before that.
+    /// With TLS, until the first large write, or until the socket falls behind. An `OutputPacker` would cost small requests time.
     var lacksPacker = false
     private var context: ChannelHandlerContext?
     @safe @exclusivity(unchecked) private var mode = Mode.head
@@ -226,6 +226,8 @@ final class HTTPByteGuard: ChannelInboundHandler {
     func write(_ bytes: ByteBuffer, promise: EventLoopPromise<Void>? = nil) {
         guard let context else { return promise?.fail(ChannelError.ioOnClosedChannel) ?? () }
         counters.bytesSent.increment(by: bytes.readableBytes)
+        // Only these bytes are counted, so they must not keep a much larger buffer in memory while the client is slow.
+        let bytes = bytes.storageCapacity > max(2 << 10, 2 * bytes.readableBytes) ? ByteBuffer(buffer: bytes) : bytes
         guard promise == nil, bytes.readableBytes <= Self.joinedPartByteCountMax else {
             writeJoined(context)
             pass(bytes, promise, context)
@@ -254,14 +256,14 @@ final class HTTPByteGuard: ChannelInboundHandler {
 
     private func pass(_ bytes: ByteBuffer, _ promise: EventLoopPromise<Void>?, _ context: ChannelHandlerContext) {
         writtenByteCount += bytes.readableBytes
+        // After a large write, TLS puts even the shortest response into a buffer of that size.
+        if bytes.readableBytes > Self.joinedPartByteCountMax { addPacker(context) }
         // A short response has a buffer of its own.
         uncountedByteCount += max(bytes.readableBytes, HTTPConnection.smallResponseByteCountMax)
         guard uncountedByteCount >= Self.countedByteCountMin else {
             return context.write(wrapOutboundOut(bytes), promise: promise)
         }
-        if unsentByteCount > 0, exchange(&lacksPacker, with: false) {
-            try? context.pipeline.syncOperations.addHandler(OutputPacker(), position: .first)
-        }
+        if unsentByteCount > 0 { addPacker(context) }
         let byteCount = uncountedByteCount
         uncountedByteCount = 0
         unsentByteCount += byteCount
@@ -273,6 +275,11 @@ final class HTTPByteGuard: ChannelInboundHandler {
             client.hold(-byteCount)
         }
         context.write(wrapOutboundOut(bytes), promise: promise)
+    }
+
+    private func addPacker(_ context: ChannelHandlerContext) {
+        guard exchange(&lacksPacker, with: false) else { return }
+        try? context.pipeline.syncOperations.addHandler(OutputPacker(), position: .first)
     }
 
     // MARK: Cutting

@@ -3,8 +3,8 @@ package import NIOCore
 /// Stands next to the socket, so that the output which waits for a client takes little more memory than its bytes, by which it is limited.
 ///
 /// A write that fills only a small part of its buffer is copied out of it. Small writes are joined while the socket is behind.
-/// Plain HTTP does without it, because `HTTPByteGuard` sees and counts the buffers that wait. HTTPS gets it only once the socket
-/// has fallen behind.
+/// Plain HTTP does without it, because `HTTPByteGuard` sees and counts the buffers that wait. HTTPS gets it only after a large write,
+/// or once the socket has fallen behind.
 package final class OutputPacker: ChannelOutboundHandler {
     package typealias OutboundIn = ByteBuffer
     package typealias OutboundOut = ByteBuffer
@@ -34,11 +34,7 @@ package final class OutputPacker: ChannelOutboundHandler {
             }
             passJoined(context)
         }
-        if bytes.storageCapacity > max(1 << 10, 4 * bytes.readableBytes) {
-            var copy = ByteBuffer()
-            copy.writeImmutableBuffer(bytes)
-            bytes = copy
-        }
+        if bytes.storageCapacity > max(1 << 10, 4 * bytes.readableBytes) { bytes = ByteBuffer(buffer: bytes) }
         var promise = promise
         if case .passing(let writeCount) = state {
             state = .passing(writeCount: writeCount + 1)
