@@ -351,7 +351,7 @@ def test_a_download_reserves_memory_for_its_connection_to_the_source(source, swi
 
 
 def test_a_download_from_the_source_goes_on_while_uploads_hold_all_room(source, switch, own_server):
-    body = bytes(range(256)) * 8192
+    body, sizes = bytes(range(256)) * 200_000, []
     switch("crowded", [("large", body)]).create_bucket(Bucket="uploads")
     limits = "  limits: {max_buffer_bytes: 16777216, read_timeout_seconds: 3600}\n"
     write_configuration(own_server.configuration, limits + section(source, "crowded"))
@@ -364,4 +364,6 @@ def test_a_download_from_the_source_goes_on_while_uploads_hold_all_room(source, 
             upload = stack.enter_context(socket.create_connection(own_server.address))
             upload.sendall(f"PUT /uploads/{number} HTTP/1.1\r\n{head}\r\n".encode() + bytes(40_000))
         wait_for(lambda: waiting(own_server) > 0)
+        source.fault = lambda *_: sizes.append(own_server.resident_bytes())
         assert read(s3, "crowded", "large") == body
+    assert sizes[-1] - sizes[0] < len(body) / 2

@@ -55,6 +55,8 @@ actor SourceReader: ObjectBodyReader {
         } catch { throw EngineError(readingThrough: error, logger) }
         let bytes = pending.readSlice(length: min(maxByteCount, pending.readableBytes)) ?? ByteBuffer()
         position += UInt64(bytes.readableBytes)
+        // Otherwise the next answer would be appended to all that has been read.
+        if pending.readableBytes == 0 { pending = ByteBuffer() }
         return bytes
     }
 }
