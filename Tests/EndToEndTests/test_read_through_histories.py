@@ -5,8 +5,9 @@ import concurrent.futures
 import threading
 from urllib.parse import parse_qsl, urlsplit
 
+import pytest
 from support.clients import make_client, raw
-from support.migration import read, running_source, source  # noqa: F401
+from support.migration import history, read, running_source, source  # noqa: F401
 from support.server import wait_for
 from test_read_through import switch, without_source  # noqa: F401
 
@@ -74,3 +75,17 @@ def test_a_long_history_arrives_whole_although_a_later_listing_is_wrong(source, 
     found = [read(s3, "parts", "k", VersionId=page["Versions"][0]["VersionId"]) if "Versions" in page else None for page in pages]
     assert found[::-1] == [b"%d" % index if index in objects else None for index in range(len(ids))] + [b"ours"]
     assert len(listings) > 4
+
+
+@pytest.mark.parametrize("lost, expected", [("a", "abcde"), ("b", "abcde"), ("abc", "abcde"), ("d", "abce"), ("de", "abc"), ("c", "abcabde")])
+def test_a_resumed_copy_skips_nothing_although_the_source_has_lost_versions(source, switch, own_server, lost, expected):
+    bucket = f"lost-{lost}"
+    s3 = switch(bucket, [], versioned=True)
+    ids = {letter: source.s3.put_object(Bucket=bucket, Key="k", Body=letter)["VersionId"] for letter in "abcde"}
+    source.fault = lambda method, target, *_: (403, b"") if f"versionId={ids['d']}" in target else None
+    assert raw(own_server, "DELETE", f"/{bucket}/k").status >= 400
+    source.fault = None
+    for letter in lost:
+        source.s3.delete_object(Bucket=bucket, Key="k", VersionId=ids[letter])
+    s3.put_object(Bucket=bucket, Key="k", Body=b"!")
+    assert b"".join(history(without_source(own_server), bucket, "k")).decode() == expected + "!"

@@ -10,20 +10,31 @@ enum KeyNote: Equatable {
     /// There is no note. What is here counts, and else what the source has.
     case untouched
     /// So many of its versions are here, and not the newest: the source counts.
-    case partial(UInt64)
+    /// `last` is the fingerprint of the version that was copied last. Older releases leave it out, and ignore it.
+    case partial(UInt64, last: String?)
     /// The source does not count any more.
     case settled
 
     static let bucketPrefix = BucketName.notesPrefix
+    private static let lastField = "last"
 
     /// The bucket's id follows, so that one that is made anew has no old notes.
     static func bucketPrefix(for bucket: String) -> String {
         bucketPrefix + Hexadecimal.encode(SHA256.hash(data: Array(bucket.utf8)).prefix(8)).text + "-"
     }
 
-    init(_ etag: EntityTag) { self = etag.low == 0 ? .settled : .partial(etag.low) }
+    init(_ info: ObjectInfo) {
+        let last = info.attributes.userMetadata.first { $0.name == Self.lastField }?.value
+        self = info.etag.low == 0 ? .settled : .partial(info.etag.low, last: last)
+    }
 
     var etag: EntityTag {
-        if case .partial(let count) = self { EntityTag(high: 0, low: count) } else { EntityTag(high: 0, low: 0) }
+        if case .partial(let count, _) = self { EntityTag(high: 0, low: count) } else { EntityTag(high: 0, low: 0) }
+    }
+
+    var attributes: StoredAttributes {
+        var attributes = StoredAttributes()
+        if case .partial(_, let last?) = self { attributes.userMetadata = [MetadataField(name: Self.lastField, value: last)] }
+        return attributes
     }
 }

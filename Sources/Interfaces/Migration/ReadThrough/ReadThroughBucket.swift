@@ -28,7 +28,7 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
     }
 
     func note(_ key: ObjectKey, read: ReadOptions = .eventual) async throws(EngineError) -> KeyNote {
-        do { return KeyNote(try await engine.headObject(GetObject(bucket: notes, key: key, read: read)).etag) } catch {
+        do { return KeyNote(try await engine.headObject(GetObject(bucket: notes, key: key, read: read))) } catch {
             guard error.code == .noSuchKey || error.code == .noSuchBucket else { throw error }
             return .untouched
         }
@@ -64,7 +64,7 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
             }
         }
         let note = PutObject(
-            bucket: notes, key: key, body: .inline(ByteBuffer()), etag: new.etag, owner: info.owner,
+            bucket: notes, key: key, body: .inline(ByteBuffer()), etag: new.etag, attributes: new.attributes, owner: info.owner,
             conditions: old == .untouched ? WriteConditions(ifNoneMatch: [.any]) : WriteConditions(ifMatch: [.tag(old.etag)]))
         if case .refused(_, let error) = try await engine.commit([.putObject(note)] + changes) {
             throw error
@@ -142,10 +142,9 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
             if try await needsNote(key) { try await step.commit([]) }
             return
         }
-        let copiedCount = Int(clamping: note.etag.low)
         if info.versioning == .enabled {
-            var history = try await SourceHistory(source, bucket: info.name, key: key, from: copiedCount)
-            if !history.isEmpty { return try await copy(&history, of: key, from: copiedCount, to: &step, unchecked) }
+            var history = try await SourceHistory(source, bucket: info.name, key: key, after: note)
+            if !history.isEmpty { return try await copy(&history, of: key, to: &step, unchecked) }
         }
         // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
         guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
@@ -159,13 +158,13 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
     }
 
     private func copy(
-        _ history: inout SourceHistory, of key: ObjectKey, from start: Int, to step: inout EngineTarget<Engine>,
+        _ history: inout SourceHistory, of key: ObjectKey, to step: inout EngineTarget<Engine>,
         _ unchecked: () -> Void
     ) async throws {
-        // The newest one in any case, even if the source has lost versions since the first ones were taken.
-        for index in min(start, history.count - 1)..<history.count {
+        if history.start == history.count { return try await step.commit([]) }
+        for index in history.start..<history.count {
             let version = try await history.version(at: index)
-            step.new = index == history.count - 1 ? .settled : .partial(UInt64(index + 1))
+            step.new = index == history.count - 1 ? .settled : .partial(step.old.etag.low + 1, last: version.fingerprint)
             if version.isDeleteMarker {
                 try await step.commit([.deleteObject(DeleteObject(bucket: reference, key: key, owner: info.owner))])
             } else if try await !SourceObject(source, bucket: info.name, listed: version).copy(to: step) {

@@ -14,24 +14,33 @@ struct SourceHistory {
         var hashes: [Int] = []
         /// The part that is kept, by the number of newer versions.
         var kept: [Int: SourceVersion] = [:]
+        /// The number of versions that are newer than the one that was sought, if it is there.
+        var newerCount: Int?
     }
 
     private let client: S3Client
     private let bucket: String
     private let key: ObjectKey
     private var confirmed = Listing()
+    /// The index of the first version that still has to be copied, or `count` if there is none.
+    private(set) var start = 0
 
     var count: Int { confirmed.count }
     var isEmpty: Bool { confirmed.count == 0 }
 
-    /// - Parameter start: the index of the first version that will be asked for.
-    init(_ client: S3Client, bucket: String, key: ObjectKey, from start: Int = 0) async throws {
+    /// - Parameter note: what has been copied so far.
+    init(_ client: S3Client, bucket: String, key: ObjectKey, after note: KeyNote = .untouched) async throws {
         (self.client, self.bucket, self.key) = (client, bucket, key)
-        confirmed = try await retrying(with: client.backoff) {
-            let first = try await list(keeping: nil)
+        let (copiedCount, last) =
+            if case .partial(let count, let last) = note { (Int(clamping: count), last) } else { (0, String?.none) }
+        (confirmed, start) = try await retrying(with: client.backoff) {
+            let first = try await list(keeping: nil, seeking: last)
+            // The source may have lost versions since the note was written. If the last copied one is among them, nothing tells
+            // which of the others are here, so all are copied. With only a count to go by, the newest one is copied in any case.
+            let start = first.count - (last == nil ? max(first.count - copiedCount, 1) : first.newerCount ?? first.count)
             let second = try await list(keeping: max(0, first.count - 1 - start) / Self.versionsPerPart)
             guard second.hashes == first.hashes else { throw Self.difference }
-            return second
+            return (second, max(0, start))
         }
     }
 
@@ -53,7 +62,9 @@ struct SourceHistory {
         MigrationError("two listings of a key's versions differ", kind: .unreachable)
     }
 
-    private func list(keeping keptPart: Int?, atMost wanted: Int = .max) async throws -> Listing {
+    private func list(keeping keptPart: Int?, atMost wanted: Int = .max, seeking fingerprint: String? = nil) async throws
+        -> Listing
+    {
         var found = Listing()
         var listing = SourceListing(client, bucket: bucket, versionsOf: key)
         try await listing.readVersions(of: key, atMost: wanted) { version in
@@ -64,6 +75,7 @@ struct SourceHistory {
             hasher.combine(version)
             found.hashes[part] = hasher.finalize()
             if part == keptPart { found.kept[found.count] = version }
+            if let fingerprint, version.fingerprint == fingerprint { found.newerCount = found.count }
             found.count += 1
         }
         return found

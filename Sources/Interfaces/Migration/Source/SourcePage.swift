@@ -16,6 +16,11 @@ package struct SourceVersion: Hashable, Sendable {
     let size: UInt64
     let modifiedMilliseconds: UInt64
 
+    /// Tells it from the key's other versions, in a few bytes. The id alone does not, because the version `null` can be replaced.
+    var fingerprint: String {
+        Hexadecimal.encode(SHA256.hash(data: Array("\(modifiedMilliseconds) \(id ?? "")".utf8)).prefix(16)).text
+    }
+
     /// The newest version of a key that no listing has.
     init(key: ObjectKey, head: SourceHead) {
         (self.key, id, isDeleteMarker, isLatest) = (key, nil, false, true)
