@@ -7,8 +7,9 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from support.clients import make_client, raw
-from support.migration import history, read, running_source, source  # noqa: F401
-from support.server import wait_for
+from support.migration import history, read, running_source, section, source  # noqa: F401
+from support.rpc import Store
+from support.server import wait_for, write_configuration
 from test_read_through import switch, without_source  # noqa: F401
 
 PAGE = 500
@@ -77,15 +78,41 @@ def test_a_long_history_arrives_whole_although_a_later_listing_is_wrong(source, 
     assert len(listings) > 4
 
 
-@pytest.mark.parametrize("lost, expected", [("a", "abcde"), ("b", "abcde"), ("abc", "abcde"), ("d", "abce"), ("de", "abc"), ("c", "abcabde")])
+def interrupted_copy(source, server, bucket):
+    """Writes the versions a to e at the source, has the server copy the first three, and returns the ids of all."""
+    ids = {letter: source.s3.put_object(Bucket=bucket, Key="k", Body=letter)["VersionId"] for letter in "abcde"}
+    source.fault = lambda method, target, *_: (403, b"") if f"versionId={ids['d']}" in target else None
+    assert raw(server, "DELETE", f"/{bucket}/k").status >= 400
+    source.fault = None
+    return ids
+
+
+@pytest.mark.parametrize(
+    "lost, expected",
+    [("a", "abcde"), ("b", "abcde"), ("abc", "abcde"), ("d", "abce"), ("de", "abc"), ("c", "abcabde"), ("abcde", "abc-")],
+)
 def test_a_resumed_copy_skips_nothing_although_the_source_has_lost_versions(source, switch, own_server, lost, expected):
     bucket = f"lost-{lost}"
     s3 = switch(bucket, [], versioned=True)
-    ids = {letter: source.s3.put_object(Bucket=bucket, Key="k", Body=letter)["VersionId"] for letter in "abcde"}
-    source.fault = lambda method, target, *_: (403, b"") if f"versionId={ids['d']}" in target else None
-    assert raw(own_server, "DELETE", f"/{bucket}/k").status >= 400
-    source.fault = None
+    ids = interrupted_copy(source, own_server, bucket)
     for letter in lost:
         source.s3.delete_object(Bucket=bucket, Key="k", VersionId=ids[letter])
     s3.put_object(Bucket=bucket, Key="k", Body=b"!")
-    assert b"".join(history(without_source(own_server), bucket, "k")).decode() == expected + "!"
+    assert b"".join(body or b"-" for body in history(without_source(own_server), bucket, "k")).decode() == expected + "!"
+
+
+@pytest.mark.parametrize("etag", ["0" * 16 + "f" * 16, "1" * 16 + "0" * 15 + "1"])
+def test_a_note_that_a_client_has_overwritten_is_refused(source, switch, own_server, etag):
+    bucket = f"overwritten-{etag[0]}"
+    switch(bucket, [], versioned=True)
+    interrupted_copy(source, own_server, bucket)
+    notes = without_source(own_server).list_buckets(Prefix="rustfs-read-through-")["Buckets"][0]["Name"]
+    Store(own_server.grpc_address).PutObject(
+        object={"bucket": notes, "key": "k", "attributes": {"user_metadata": {"last": "x"}}},
+        external={"description": b"x", "size": 0, "etag": etag},
+    )
+    write_configuration(own_server.configuration, section(source, bucket))
+    s3 = make_client(own_server.restart())
+    answer = raw(own_server, "DELETE", f"/{bucket}/k")
+    assert answer.status == 501 and b"overwritten its note" in answer.body
+    s3.put_object(Bucket=bucket, Key="other")

@@ -23,7 +23,11 @@ enum KeyNote: Equatable {
         bucketPrefix + Hexadecimal.encode(SHA256.hash(data: Array(bucket.utf8)).prefix(8)).text + "-"
     }
 
-    init(_ info: ObjectInfo) {
+    /// - Throws: if the object is not a note. The bucket's owner can overwrite notes through a node that has no source.
+    init(_ info: ObjectInfo) throws(EngineError) {
+        guard info.etag == EntityTag(high: 0, low: info.etag.low), info.etag.low <= UInt32.max else {
+            throw EngineError(.notImplemented, "This key cannot be read through, because a client has overwritten its note.")
+        }
         let last = info.attributes.userMetadata.first { $0.name == Self.lastField }?.value
         self = info.etag.low == 0 ? .settled : .partial(info.etag.low, last: last)
     }

@@ -28,7 +28,7 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
     }
 
     func note(_ key: ObjectKey, read: ReadOptions = .eventual) async throws(EngineError) -> KeyNote {
-        do { return KeyNote(try await engine.headObject(GetObject(bucket: notes, key: key, read: read))) } catch {
+        do { return try KeyNote(await engine.headObject(GetObject(bucket: notes, key: key, read: read))) } catch {
             guard error.code == .noSuchKey || error.code == .noSuchBucket else { throw error }
             return .untouched
         }
@@ -149,12 +149,17 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
         // Also with versioning: while MinIO has an object `a`, it serves `a/b` and does not list it.
         guard let object = try await SourceObject.find(source, bucket: info.name, key: key) else {
             if note == .untouched { throw EngineError(.noSuchKey) }
-            return try await step.commit([])
+            // The source has lost the key halfway through the copy. An older version must not become the current one.
+            return try await step.commit(info.versioning == .enabled ? [deleteMarker(for: key)] : [])
         }
         if info.versioning == .enabled, try await !source.mayHide(key, in: info.name) {
             throw MigrationError("it serves a key, but lists none of its versions", kind: .unreachable)
         }
         if try await !object.copy(to: step) { unchecked() }
+    }
+
+    private func deleteMarker(for key: ObjectKey) -> MetadataChange {
+        .deleteObject(DeleteObject(bucket: reference, key: key, owner: info.owner))
     }
 
     private func copy(
@@ -166,7 +171,7 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
             let version = try await history.version(at: index)
             step.new = index == history.count - 1 ? .settled : .partial(step.old.etag.low + 1, last: version.fingerprint)
             if version.isDeleteMarker {
-                try await step.commit([.deleteObject(DeleteObject(bucket: reference, key: key, owner: info.owner))])
+                try await step.commit([deleteMarker(for: key)])
             } else if try await !SourceObject(source, bucket: info.name, listed: version).copy(to: step) {
                 unchecked()
             }
