@@ -71,7 +71,16 @@ follow_build() {
 }
 
 # build_quietly ARGUMENT...: `swift build` with the arguments. Its output appears only if it fails, and it ends when the script does.
-build_quietly() (
+build_quietly() {
+    local status=0
+    build_once "$@" || status=$?
+    # 139 is SIGSEGV. On Linux, SwiftPM now and then hits a race in libdispatch (swiftlang/swift-corelibs-libdispatch#949).
+    ((status == 139)) || return "$status"
+    echo 'SwiftPM crashed. Trying once more.' >&2
+    build_once "$@"
+}
+
+build_once() (
     log=$(mktemp) status=0 build=''
     trap '[[ -z $build ]] || stop_build "$build"; rm -f "$log"' EXIT
     # The compilers allocate heavily, and run faster with jemalloc on huge pages.

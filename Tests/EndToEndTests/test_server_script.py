@@ -11,7 +11,8 @@ import pytest
 from support.cluster import free_port_row
 from support.server import BINARY, ROOT
 
-# It builds for as long as PRODUCT.hold exists, and fails if PRODUCT.fail does. Like SwiftPM, it handles SIGINT even if that was ignored.
+# It builds for as long as PRODUCT.hold exists, fails if PRODUCT.fail does, and crashes once for each PRODUCT.crash*.
+# Like SwiftPM, it handles SIGINT even if that was ignored.
 SWIFT = """#!/usr/bin/env python3
 import os, pathlib, signal, sys, time
 
@@ -24,6 +25,9 @@ pathlib.Path(f"{product}.pid").write_text(f"{os.getpid()}\\n")
 print(os.environ.get("OUTPUT", "[1/2] Compiling Raft\\n"), end="", flush=True)
 while os.path.exists(f"{product}.hold"):
     time.sleep(0.02)
+for crash in pathlib.Path().glob(f"{product}.crash*"):
+    crash.unlink()
+    os.kill(os.getpid(), signal.SIGSEGV)
 if os.path.exists(f"{product}.fail"):
     sys.exit("error: no such module")
 """
@@ -142,6 +146,14 @@ def test_progress_without_a_terminal(checkout, tmp_path):
     checkout.expect("elapsed, 1 of 3 files: Compiling Raft\n")
     (tmp_path / "b.o").touch()
     assert "\033" not in checkout.expect("2 of 3 files, roughly ")
+
+
+@pytest.mark.parametrize(("crashes", "status"), [(1, 0), (2, 139)])
+def test_a_build_gets_a_second_try_if_swiftpm_crashes(checkout, tmp_path, crashes, status):
+    for number in range(crashes):
+        (tmp_path / f"tool.crash{number}").touch()
+    assert checkout.call("ulimit -c 0; build_programs tool").wait(60) == status
+    assert (tmp_path / "out").read_text().count("SwiftPM crashed") == 1
 
 
 def test_a_build_says_that_it_waits_for_another(checkout, tmp_path):
