@@ -1,7 +1,7 @@
 openapi: 3.0.3
 info:
   title: rustfs-metadata, administration
-  version: 1.0.0
+  version: 1.1.0
   license:
     name: Apache 2.0
   description: |

@@ -16,7 +16,7 @@ from support.cluster import Cluster, wait_until
 from support.load import Load
 
 # The rules that this build knows.
-NEWEST = 14
+NEWEST = 15
 
 BUCKET = "upgraded"
 OLDER, NEWER = {"RUSTFS_TEST_CLUSTER_VERSION": "1"}, {}

@@ -52,8 +52,10 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let lastBackup = ClusterVersion(14)
     /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
     package static let storeCalls = ClusterVersion(14)
+    /// The rules of release 1.1.0 that replace unsafe defaults.
+    package static let safeDefaults = ClusterVersion(15)
     /// What this build knows.
-    package static let newest = ClusterVersion(14)
+    package static let newest = ClusterVersion(15)
 
     package static func < (first: ClusterVersion, second: ClusterVersion) -> Bool { first.rawValue < second.rawValue }
 
