@@ -127,7 +127,7 @@ let package = Package(
             [
                 "Addresses", "Authorization", "ConnectionFailures", "Encryption", "Engines", "IAM", "KeyValueStore",
                 "Maintenance", "MetadataState", "RequestLog", "ServerSettings", "TextFormats", "WebRequests", "Crypto",
-                "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "CryptoExtras", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Access/OpenID", ["Addresses", "TextFormats", "WebRequests", "Crypto", "CryptoExtras", "Logging"]),
 
@@ -205,7 +205,10 @@ let package = Package(
         module("Sources/Programs/ProgramMain", ["KeyValueStore", "ArgumentParser"]),
         module(
             "Sources/Programs/SnapshotLocations",
-            ["Addresses", "Backup", "Engines", "FileAccess", "S3Requests", "Telemetry", "ArgumentParser", "Crypto", "NIOCore"]),
+            [
+                "Addresses", "Backup", "Engines", "FileAccess", "KeyManagement", "KeyValueStore", "MetadataState", "S3Requests",
+                "ServerSettings", "Telemetry", "ArgumentParser", "Crypto", "NIOCore",
+            ]),
         program(
             "Sources/Programs/rustfs-admin",
             [

@@ -876,6 +876,7 @@ components:
         bytes_total: { type: integer, minimum: 0, description: "0 if the total is not known." }
         entry: { type: integer, minimum: 1, description: The log entry at which the snapshot's state took effect. Present once the restore is done. }
         lifecycle_paused: { type: boolean, description: Present once the restore is done if the snapshot has lifecycle rules. They stay paused until you resume them. }
+        locked_keys: { type: integer, minimum: 1, description: The number of users' access keys that no master key opens. }
         unmarked_stores: { type: array, items: { type: string }, description: The outside stores that counted as empty because their bucket lacks the marker. }
         store_notices: { type: array, items: { type: string }, description: What became of the outside stores of a self-contained snapshot. }
         loss_claim: { type: string, description: The claim that keeps the outside bodies of the lost objects if they come back. }

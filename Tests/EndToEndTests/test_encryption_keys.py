@@ -17,8 +17,7 @@ def test_the_built_in_key_outlasts_a_lost_master_key_a_reset_and_a_rotation(own_
     objects = Objects(node)
     objects.put("old")
     assert error_of(lambda: objects.put("typo", "other"))[:2] == (400, "KMS.NotFoundException")
-    assert "Keep a copy of the master key" in rustfs_admin("encryption", "status", node=node).out
-    assert "no backup can restore them" in node.log()
+    assert "use the built-in key" in rustfs_admin("encryption", "status", node=node).out
     master = node.data / "master.key"
     lost, new = master.read_text(), "the-new-master-key\n"
 

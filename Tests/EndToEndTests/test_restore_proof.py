@@ -7,6 +7,7 @@ import pytest
 from support import backups
 from support.admin import ask, rustfs_admin
 from support.bodies import bodies, flip, get, put
+from support.clients import make_client, make_user
 from support.cluster import wait_until
 from support.keys import Objects, new_key, rewrap
 from support.outside import place, stores_section
@@ -154,7 +155,7 @@ def test_data_keys_keep_the_wrapping_that_works(own_cluster, tmp_path):
     configuration = tmp_path / "new.yaml"
     configuration.write_text(f"encryption: {{keyring_file: {keyring}}}\n")
     assert "3 encrypted objects that would be unreadable" in backups.restore(path, tmp_path / "data", "--config", configuration).stderr
-    assert "unchecked 3 encrypted objects" in backups.restore(path, tmp_path / "data").stdout
+    assert "3 encrypted objects that would be unreadable" in backups.restore(path, tmp_path / "data").stderr
     use(new + old)
     objects.check(node)
 
@@ -166,22 +167,21 @@ def test_a_peer_secret_is_not_taken_for_the_master_key_of_a_single_node(own_clus
     backups.create(node, path)
     cluster = own_cluster(count=1)
     new = cluster.nodes[0]
-    done = backups.restore(path, new.data, "--config", new.configuration_path)
+    assert "master.key" in backups.restore(path, new.data, "--config", new.configuration_path).stderr
+    done = backups.restore(path, new.data, "--config", new.configuration_path, "--key-file", node.data / "master.key")
     assert done.returncode == 0, done.stderr
-    shutil.copy(node.data / "master.key", new.data)
     objects.check(cluster.start().nodes[0])
-    assert "master.key" in done.stdout
 
 
-def test_the_original_cluster_secret_leaves_no_object_unchecked(own_cluster, tmp_path):
+def test_the_original_cluster_secret_opens_its_backup(own_cluster, tmp_path):
     node, path = own_cluster(count=1).start().nodes[0], tmp_path / "file.snap"
     Objects(node).put("k")
     backups.create(node, path)
     assert node.stop() == 0
     shutil.rmtree(node.data)
-    assert "unchecked 1" in backups.restore(path, tmp_path / "keyless").stdout
+    assert "cluster secret" in backups.restore(path, tmp_path / "keyless").stderr
     done = backups.restore(path, node.data, "--config", node.configuration_path)
-    assert done.returncode == 0 and "unchecked" not in done.stdout, done
+    assert done.returncode == 0 and not (node.data / "master.key").exists(), done
 
 
 def test_the_built_in_key_outlasts_the_master_key_of_the_snapshot(own_cluster, tmp_path):
@@ -189,6 +189,7 @@ def test_the_built_in_key_outlasts_the_master_key_of_the_snapshot(own_cluster, t
     node, path = cluster.nodes[0], tmp_path / "file.snap"
     objects, master = Objects(node), node.data / "master.key"
     objects.put("old")
+    user = make_user(node, "app", {"Action": "s3:ListAllMyBuckets"})
     backups.create(node, path)
     for secrets in ("the-new-master-key\n" + master.read_text(), "the-new-master-key\n"):
         assert node.stop() == 0
@@ -197,3 +198,4 @@ def test_the_built_in_key_outlasts_the_master_key_of_the_snapshot(own_cluster, t
         wait_until(lambda: "decrypted with the current master key" in node.log(), 30, node.log)
     assert restore(node, path)["state"] == "done"
     objects.check(node)
+    assert make_client(node, user).list_buckets()["Buckets"]

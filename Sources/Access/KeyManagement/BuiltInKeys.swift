@@ -2,7 +2,6 @@ import Authorization
 import Crypto
 import Encryption
 import IAM
-import Logging
 import MetadataState
 import Synchronization
 
@@ -21,11 +20,10 @@ final class BuiltInKeys: Sendable {
     }
 
     let source: any SealingKeySource
-    private let logger: Logger
     /// `used` has the sealing keys behind what this process has wrapped. Only a reset or a restore adds one.
     private let state = Mutex<(derived: Derived?, used: [SymmetricKey])>((nil, []))
 
-    init(_ source: any SealingKeySource, logger: Logger) { (self.source, self.logger) = (source, logger) }
+    init(_ source: any SealingKeySource) { self.source = source }
 
     var keys: KeySet { derived().keys }
     var problem: String? { source.masterKeyProblem }
@@ -70,16 +68,10 @@ final class BuiltInKeys: Sendable {
     }
 
     private func noteUse(of sealingKey: SymmetricKey) {
-        let isFirst = state.withLock { state in
+        state.withLock { state in
             if state.derived?.sealingKey == sealingKey { state.derived?.hasWrapped = true }
-            if state.used.contains(sealingKey) { return false }
-            state.used.append(sealingKey)
-            return true
+            if !state.used.contains(sealingKey) { state.used.append(sealingKey) }
         }
-        guard isFirst else { return }
-        logger.warning(
-            "Objects are encrypted with the built-in key: without a copy of the master key, no backup can restore them",
-            metadata: ["see": "docs/operations/encryption.md"])
     }
 
     private func derived() -> Derived {

@@ -19,7 +19,7 @@ package final class KeyManager: KeyService {
     private let prefersVault: Bool
 
     package init(_ settings: ServerConfiguration.Encryption, sealingKeys: any SealingKeySource, logger: Logger) {
-        builtIn = BuiltInKeys(sealingKeys, logger: logger)
+        builtIn = BuiltInKeys(sealingKeys)
         keyring = settings.keyring.map { Keyring($0, requiredName: settings.vault == nil ? settings.defaultKey : nil) }
         vault = settings.vault.map(VaultClient.init)
         (defaultName, prefersVault, self.logger) = (settings.defaultKey, settings.preferred == .vault, logger)

@@ -2,6 +2,7 @@ import Authorization
 import Crypto
 import Encryption
 package import MetadataState
+import NIOPosix
 package import ServerSettings
 
 /// Tells one restore which of its data keys can be opened.
@@ -10,51 +11,87 @@ package actor KeyTrial: KeyProbe {
     private static let openedCountMax = 100
     private static let failedCountMax = 3
 
-    private let sealingKeys: @Sendable (AccessRecords) -> [SymmetricKey]
+    private let masterSecrets: [String]
+    /// What may open the key that a file carries, or be a master key itself. Blocks.
+    private let kept: @Sendable () -> [String]
     private let keyring: Keyring?
     private let vault: VaultClient?
-    /// A running server has all the keys that it is going to have.
-    private let isComplete: Bool
-    /// Without a configured master key, the operator may still copy `master.key` into the new directory.
-    private let mayGetMasterKey: Bool
+    /// A running cluster cannot take another master key, so the saved state is changed to fit those that it has.
+    private let isRunning: Bool
+    private var sealer: SecretSealer
+    private var isCarried = false
     private var builtIn: KeySet?
     private var answers: [KeyVersion: (opened: Int, failed: Int, last: KeyVerdict)] = [:]
 
-    package init(_ keys: KeyManager) {
-        sealingKeys = { records in
-            let (current, retired) = keys.builtIn.source.sealingKeys(in: records)
-            return (current.map { [$0] } ?? []) + retired
-        }
-        (keyring, vault, isComplete, mayGetMasterKey) = (keys.keyring, keys.vault, true, false)
+    package init(_ keys: KeyManager, masterSecrets: [String], kept: @escaping @Sendable () -> [String]) {
+        (self.masterSecrets, self.kept, sealer) = (masterSecrets, kept, SecretSealer(masterSecrets: masterSecrets))
+        (keyring, vault, isRunning) = (keys.keyring, keys.vault, true)
     }
 
-    /// Without a server. The kinds of keys that are not configured stay untried.
-    package init(_ settings: ServerConfiguration.Encryption, masterSecrets: [String]) {
-        let sealer = SecretSealer(masterSecrets: masterSecrets)
-        sealingKeys = { sealer.allKeys(in: $0) }
+    /// Without a server.
+    package init(_ settings: ServerConfiguration.Encryption, masterSecrets: [String], kept: [String]) {
+        (self.masterSecrets, self.kept, sealer) = (masterSecrets, { kept }, SecretSealer(masterSecrets: masterSecrets))
         keyring = settings.keyring.map { Keyring($0, requiredName: nil) }
-        vault = settings.vault.map(VaultClient.init)
-        (isComplete, mayGetMasterKey) = (false, settings.secrets.isEmpty)
+        (vault, isRunning) = (settings.vault.map(VaultClient.init), false)
+    }
+
+    package func unlock(_ saved: AccessRecords, replacing running: AccessRecords?, carried: [UInt8]?) async -> MasterKeyFinding
+    {
+        isCarried = carried?.isEmpty == false
+        let candidates = try? await NIOThreadPool.singleton.runIfActive { [kept] in
+            let secrets = kept()
+            return CarriedKey.open(carried ?? [], with: secrets) + secrets
+        }
+        let found = SecretSealer.needed(among: candidates ?? [], beside: masterSecrets, in: saved)
+        let wider = SecretSealer(masterSecrets: masterSecrets + found)
+        var finding = MasterKeyFinding()
+        if isRunning {
+            finding.changes = sealer.adopting(keysIn: saved, from: wider)
+        } else {
+            (sealer, finding.recovered) = (wider, found)
+        }
+        if sealer.opens(saved) || finding.changes.contains(where: { $0.key == AccessRecords.sealingKeyName }) { return finding }
+        if let changes = sealer.replacingKey(in: saved, byThatOf: running) {
+            finding.changes += changes
+        } else {
+            finding.problem = missingMasterKey
+        }
+        return finding
     }
 
     package func verdict(on key: WrappedKey, with records: AccessRecords) async -> KeyVerdict {
         switch key.provider {
         case .customer: return .untried
-        case .keyring: return verdict(on: key, among: keyring?.keys, setting: "keyring_file")
+        case .keyring: return verdict(on: key, among: keyring?.keys, otherwise: missing(key, "keyring_file"))
         case .builtIn:
-            if builtIn == nil { builtIn = KeySet(sealingKeys(records).map(BuiltInKeys.derive)) }
-            let result = verdict(on: key, among: builtIn, setting: "master_key_file")
-            return result != .opens && mayGetMasterKey ? .untried : result
+            if builtIn == nil { builtIn = KeySet(sealer.allKeys(in: records).map(BuiltInKeys.derive)) }
+            return verdict(on: key, among: builtIn, otherwise: missingMasterKey)
         case .vault:
-            guard let vault else { return verdict(on: key, among: nil, setting: "vault") }
+            guard let vault else { return .fails(reason: missing(key, "vault")) }
             return await ask(vault, about: key)
         }
     }
 
-    private func verdict(on key: WrappedKey, among keys: KeySet?, setting: String) -> KeyVerdict {
-        if keys == nil, !isComplete { return .untried }
+    private func verdict(on key: WrappedKey, among keys: KeySet?, otherwise reason: @autoclosure () -> String) -> KeyVerdict {
         do throws(KeyError) { if try keys?.unwrap(key) != nil { return .opens } } catch { return .fails(reason: error.message) }
-        return .fails(reason: "This node lacks the \(KeyVersion(of: key)). Check encryption.\(setting).")
+        return .fails(reason: reason())
+    }
+
+    private func missing(_ key: WrappedKey, _ setting: String) -> String {
+        let place = isRunning ? "" : " in the file that you pass as --config"
+        return "This node lacks the \(KeyVersion(of: key)). Check encryption.\(setting)\(place)."
+    }
+
+    private var missingMasterKey: String {
+        let what =
+            isCarried
+            ? "The master key in the file opens only with the root secret key or the admin token from the time of the backup."
+            : "The master key from the time of the backup is missing: master.key, the cluster secret or encryption.master_key_file."
+        if !isRunning { return "\(what) Pass it with --key-file, or in the configuration with --config." }
+        if masterSecrets.isEmpty { return "This cluster has no master key. Set encryption.master_key_file on every node." }
+        return isCarried
+            ? "\(what) Give this node one of them, or restore into an empty directory with --key-file."
+            : "\(what) Add it to this node's encryption.master_key_file, and restart the node."
     }
 
     private func ask(_ vault: VaultClient, about key: WrappedKey) async -> KeyVerdict {

@@ -46,8 +46,8 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
     /// So many bodies are named, and no place has a good copy. `isCollected`: a collector had passed the unclaimed state.
     case absent(path: String, bodies: UInt64, bytes: UInt64, isCollected: Bool)
     case tooManyLost(path: String, countMax: Int)
-    /// So many encrypted objects could not be read. The reason is that of the first, in whole sentences.
-    case keyless(path: String, count: Int, reason: String)
+    /// A key is missing for encrypted objects or for access keys. The reason is that of the first, in whole sentences.
+    case keyless(path: String, what: String, reason: String)
     /// The running cluster does not answer, or does not take a body.
     case cluster(EngineError)
     case notEmpty(directory: String, name: String)
@@ -129,9 +129,9 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         case .tooManyLost(let path, let countMax):
             return
                 "\(path) refers to more than \(countMax) bodies that are missing. Nothing has changed. Use another snapshot, or restore everything else into an empty directory with `rustfs-metadata restore --skip-lost`."
-        case .keyless(let path, let count, let reason):
+        case .keyless(let path, let what, let reason):
             return
-                "\(path) has \(count) encrypted objects that would be unreadable. \(reason) Nothing has changed. Provide the key, or pass --skip-lost to restore them without it."
+                "\(path) has \(what). \(reason) Nothing has changed. Provide the key, or pass --skip-lost to restore them without it."
         case .cluster(let error): return "\(error)."
         case .notEmpty(let directory, let name):
             return "\(directory) is not empty (it contains \(name)). Choose an empty directory, or move its contents away."

@@ -6,11 +6,13 @@ import ObjectDataStore
 ///
 ///     header │ each store file, its CRC32C │ each body: head, content, blocks' checksums, their CRC32C │ end
 package enum BackupFormat {
-    package static let version: UInt32 = 4
+    package static let version: UInt32 = 5
     /// The first version whose header has a `BackupOutside`. Files without one keep an earlier version.
     static let outsideVersion: UInt32 = 3
     /// The same for `BackupContents`.
     static let contentsVersion: UInt32 = 4
+    /// The same for a master key.
+    static let masterKeyVersion: UInt32 = 5
     /// The newest cluster version whose records this build reads, and so the version of a single node's state.
     package static let stateVersionMax: UInt32 = ClusterVersion.newest.rawValue
     /// The newest state that is written as version 1. Readers of that version never look at the version of the state.

@@ -50,11 +50,14 @@ package struct BackupHeader: Hashable, Sendable {
     package var files: [StoreFile]
     package var outside: BackupOutside?
     package var contents: BackupContents?
+    /// A generated master key, sealed. Nil if the state needs none but those in the configuration. Empty if it needs one that the
+    /// file does not carry.
+    package var masterKey: [UInt8]?
 
     package init(
         created: UInt64, program: String, cluster: Cluster?, schemaVersion: UInt32, index: UInt64, digest: StateDigest,
         figures: BackupFigures, hasBodies: Bool, files: [StoreFile], outside: BackupOutside? = nil,
-        contents: BackupContents? = nil
+        contents: BackupContents? = nil, masterKey: [UInt8]? = nil
     ) {
         self.created = created
         self.program = program
@@ -68,6 +71,7 @@ package struct BackupHeader: Hashable, Sendable {
         self.files = files
         self.outside = outside
         self.contents = contents
+        self.masterKey = masterKey
         fileByteCount = 0
         let storeByteCount = files.reduce(UInt64(0)) { $0 + $1.byteCount + UInt64(BackupFormat.checksumByteCount) }
         let bodyByteCount = contents?.framedByteCount ?? (hasBodies ? figures.framedBodyByteCount : 0)
@@ -81,6 +85,7 @@ package struct BackupHeader: Hashable, Sendable {
     package var stateVersion: UInt32 { cluster?.version ?? singleNodeVersion }
 
     package var formatVersion: UInt32 {
+        if masterKey != nil { return BackupFormat.masterKeyVersion }
         if contents != nil { return BackupFormat.contentsVersion }
         if outside != nil { return BackupFormat.outsideVersion }
         return stateVersion > BackupFormat.stateVersionMaxInVersion1 ? 2 : 1
@@ -114,10 +119,13 @@ package struct BackupHeader: Hashable, Sendable {
             bytes.append(contentsOf: name)
             bytes.appendLittleEndian(file.byteCount)
         }
-        if let contents {
-            contents.append(to: &bytes)
-            bytes.append(outside == nil ? 0 : 1)
+        if let masterKey {
+            bytes.appendLittleEndian(UInt32(masterKey.count))
+            bytes.append(contentsOf: masterKey)
+            bytes.append(contents == nil ? 0 : 1)
         }
+        contents?.append(to: &bytes)
+        if formatVersion >= BackupFormat.contentsVersion { bytes.append(outside == nil ? 0 : 1) }
         outside?.append(to: &bytes)
         let byteCount = UInt32(bytes.count + BackupFormat.checksumByteCount)
         bytes.replaceSubrange(12..<16, with: [0, 8, 16, 24].map { UInt8(truncatingIfNeeded: byteCount >> $0) })
@@ -152,12 +160,17 @@ package struct BackupHeader: Hashable, Sendable {
         let programByteCount = Int(try reader.readUInt8(span))
         program = try reader.readString(programByteCount, span)
         files = try Self.readFiles(&reader, span)
-        var hasOutside = version == BackupFormat.outsideVersion
-        if version == BackupFormat.contentsVersion {
+        var (hasContents, hasOutside) = (version == BackupFormat.contentsVersion, version == BackupFormat.outsideVersion)
+        if version == BackupFormat.masterKeyVersion {
+            let byteCount = Int(try reader.readUInt32(span))
+            masterKey = try reader.readBytes(byteCount, span)
+            hasContents = try Self.readFlag(&reader, span)
+        }
+        if hasContents {
             guard hasBodies else { throw RecordDamage("header", "it lists bodies but is marked as having none") }
             contents = try BackupContents(&reader, span)
-            hasOutside = try Self.readFlag(&reader, span)
         }
+        if version >= BackupFormat.contentsVersion { hasOutside = try Self.readFlag(&reader, span) }
         if hasOutside { outside = try BackupOutside(&reader, span) }
         _ = try reader.skip(BackupFormat.checksumByteCount, span)
         try reader.expectEnd(span)
@@ -169,7 +182,7 @@ package struct BackupHeader: Hashable, Sendable {
         self.init(
             created: other.created, program: other.program, cluster: other.cluster, schemaVersion: other.schemaVersion,
             index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files,
-            outside: other.outside, contents: other.contents)
+            outside: other.outside, contents: other.contents, masterKey: other.masterKey)
         singleNodeVersion = other.singleNodeVersion
     }
 

@@ -1,7 +1,8 @@
 import Checksum
 package import FileAccess
 import Foundation
-import MetadataState
+package import KeyValueStore
+package import MetadataState
 
 /// What people and programs are told of a backup file: the one answer of every command that looks at one.
 ///
@@ -20,6 +21,18 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         package let index: UInt64
         package let verified: Bool
     }
+
+    /// A key that the state needs, and that was tested.
+    package struct Key: Encodable, Hashable, Sendable {
+        package let name: String
+        package let use: String
+        /// Nil if it was found.
+        package let problem: String?
+
+        package init(name: String, use: String, problem: String?) { (self.name, self.use, self.problem) = (name, use, problem) }
+    }
+
+    package typealias StateReader = (MetadataReader<RocksDBSnapshot>) throws(MetadataReadError) -> Void
 
     private static let nameWidth = 10
 
@@ -56,6 +69,10 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     package let outsideStores: [OutsideStore]?
     package let lineage: String?
     package let claim: String?
+    /// Whether the file has the generated master key. Nil if the state needs none but those in the configuration.
+    package let carriesMasterKey: Bool?
+    /// Nil unless they were tested.
+    package var keys: [Key]?
     package let storeFiles: Int
     package let storeBytes: UInt64
     /// Whether all of the file was read, and has passed the checks of a restore.
@@ -95,6 +112,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         }
         lineage = header.outside.map { "\($0.lineage)" }
         claim = header.outside?.claim
+        carriesMasterKey = header.masterKey.map { !$0.isEmpty }
         storeFiles = header.files.count
         storeBytes = header.storeByteCount
         verified = isVerified
@@ -120,15 +138,23 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     /// The same for a backup from anywhere, and its base if one is given. With a feed, it must not be called from a task.
     package init(
         inspecting file: OpenedBackup, base full: OpenedBackup?, isQuick: Bool, temporaryDirectory: String?,
-        fileSystem: any FileSystem = POSIXFileSystem()
+        fileSystem: any FileSystem = POSIXFileSystem(), read: StateReader = { _ in }
     ) throws(BackupError) {
         if full != nil { try file.requirePair(with: full) }
         if !isQuick {
             var usual = [ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp"]
             if !file.isFeed { usual.append(URL(fileURLWithPath: file.path).deletingLastPathComponent().path) }
-            try file.rehearseRestore(base: full, in: temporaryDirectory.map { [$0] } ?? usual, fileSystem)
+            try file.rehearseRestore(base: full, in: temporaryDirectory.map { [$0] } ?? usual, fileSystem, read: read)
         }
         self.init(file.summary, isVerified: !isQuick, withBase: full != nil)
+    }
+
+    package var lacksKey: Bool { keys?.contains { $0.problem != nil } == true }
+
+    package static func masterKeyNotice(isCarried: Bool) -> String {
+        isCarried
+            ? "the file has the master key, which a restore opens with today's root secret key or admin token"
+            : "the file lacks the master key, so it does not count as a good backup. Keep a copy of master.key, or set your own root keys or an admin token"
     }
 
     static func date(_ milliseconds: UInt64) -> String {
@@ -168,6 +194,12 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         } else if let fingerprint {
             rows.append(("kind", "full, fingerprint \(fingerprint)"))
         }
+        if let carriesMasterKey { rows.append(("keys", Self.masterKeyNotice(isCarried: carriesMasterKey))) }
+        for key in keys ?? [] {
+            rows.append(
+                (key.problem == nil ? "key found" : "no key", "\(key.name), for \(key.use). \(key.problem ?? "It fits.")"))
+        }
+        if keys == [] { rows.append(("keys", "the file needs none")) }
         let scope = base.map { $0.verified ? ", also in the base" : ", but the base was not read (pass --base)" } ?? ""
         rows += [
             ("store", "\(storeFiles) files (\(storeBytes) bytes)"),

@@ -39,6 +39,8 @@ package struct BackupRestore: Sendable {
     }
 
     package static let markerName = "RESTORING"
+    /// Holds the master keys that no configuration has, one on each line.
+    package static let masterKeyName = "master.key"
     /// What file systems put into a directory.
     private static let foreignName = "lost+found"
     /// What an empty directory may have in it besides empty ones.
@@ -156,6 +158,7 @@ package struct BackupRestore: Sendable {
     private func tidyUp() {
         do throws(FileSystemError) {
             for directory in [target.keyValuePath, target.objectDataPath] { try removeContent(of: directory) }
+            try fileSystem.removeAll("\(target.dataDirectory)/\(Self.masterKeyName)")
             try fileSystem.removeAll(target.marker)
             try fileSystem.synchronizeDirectory(target.dataDirectory)
         } catch {
@@ -211,6 +214,7 @@ package struct BackupRestore: Sendable {
             var restored = file.summary
             (restored.lost, restored.findings) = (proof.lost, proof.findings)
             restored.hasPausedLifecycle = try store.finish(as: lineage)
+            try keep(proof.recoveredSecrets)
             restored.restoredClaim = await proof.finder.stores.claimName
             try? await threads.shutdownGracefully()
             return restored
@@ -219,6 +223,14 @@ package struct BackupRestore: Sendable {
             store.close()
             await begun?.abandon()
             throw error
+        }
+    }
+
+    private func keep(_ secrets: [String]) throws(BackupError) {
+        if secrets.isEmpty { return }
+        let (directory, text) = (target.dataDirectory, secrets.map { "\($0)\n" }.joined())
+        try BackupError.files { () throws(FileSystemError) in
+            try fileSystem.replaceFile("\(directory)/\(Self.masterKeyName)", in: directory, with: Array(text.utf8))
         }
     }
 

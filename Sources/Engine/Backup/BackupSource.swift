@@ -8,6 +8,8 @@ import NIOCore
 /// What an engine gives for backups of it.
 package struct BackupSource: Sendable {
     package typealias Closed = EngineError
+    /// Makes `BackupHeader.masterKey` for a state with these records. Blocks.
+    package typealias MasterKey = @Sendable (AccessRecords) -> [UInt8]?
 
     /// The store of now; it may be another one later. Throws when the engine is closed.
     package var store: @Sendable () throws(Closed) -> RocksDBStore
@@ -20,6 +22,8 @@ package struct BackupSource: Sendable {
     let outside: BodyRouter?
     /// The cluster that a state belongs to; nil: none.
     package var cluster: @Sendable (RocksDBSnapshot) throws(MetadataStoreFailure) -> BackupHeader.Cluster?
+    /// The library has no keys.
+    package var masterKey: MasterKey = { _ in nil }
 
     package init(
         keyValuePath: String, fileSystem: any FileSystem, bodies: any BodyStore, outside: BodyRouter? = nil,

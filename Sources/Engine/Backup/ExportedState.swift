@@ -144,11 +144,18 @@ package struct ExportedState: Sendable {
         if request.isSelfContained || request.base != nil || (request.withData && figures.bodies > 0 && isUpgraded) {
             contents = try BackupContents(of: snapshot, isSelfContained: request.isSelfContained, base: request.base)
         }
+        var masterKey: [UInt8]?
+        if cluster?.version ?? BackupFormat.stateVersionMax >= ClusterVersion.safeDefaults.rawValue {
+            masterKey = source.masterKey(
+                try BackupError.reading(snapshot) { state throws(MetadataReadError) in
+                    try state.accessRecords(keepingKeysOf: nil).records
+                })
+        }
         return BackupHeader(
             created: created, program: program, cluster: cluster,
             schemaVersion: machine.outside == nil ? KeySchema.schemaVersion : KeySchema.outsideSchemaVersion,
             index: machine.appliedIndex, digest: machine.digest, figures: figures, hasBodies: request.withData, files: files,
-            outside: BackupOutside(of: machine.outside, claim: claim), contents: contents)
+            outside: BackupOutside(of: machine.outside, claim: claim), contents: contents, masterKey: masterKey)
     }
 
     private func files(in directory: String) throws(BackupError) -> [BackupHeader.StoreFile] {
@@ -170,7 +177,7 @@ package struct ExportedState: Sendable {
         try BackupError.store { () throws(KeyValueStoreError) in try store.createCheckpoint(at: checkpoint) }
         let machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         var header = original.header
-        header.contents = nil
+        (header.contents, header.masterKey) = (nil, nil)
         (header.digest, header.figures, header.hasBodies) = (machine.digest, try BackupFigures(of: snapshot), false)
         (header.files, header.outside) = (try files(in: checkpoint), BackupOutside(of: machine.outside, claim: nil))
         try BackupError.requireSpace(header.storeByteCount, at: directory, fileSystem)

@@ -62,12 +62,16 @@ extension OpenedBackup {
     /// Makes every check of a restore, and keeps nothing. Each file is read once.
     ///
     /// - Parameter directories: the store is unpacked for the time being in the first of them that is writable and has the space.
-    func rehearseRestore(base: OpenedBackup?, in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) {
+    /// - Parameter read: is shown the state.
+    func rehearseRestore(
+        base: OpenedBackup?, in directories: [String], _ fileSystem: any FileSystem, read: BackupReport.StateReader
+    ) throws(BackupError) {
         let scratch = try makeScratch(in: directories, fileSystem)
         defer { try? fileSystem.removeAll(scratch) }
         var sections = BackupSections(of: self)
         let state = try ExportedState(of: self, reading: &sections, in: scratch, fileSystem: fileSystem)
         defer { state.remove() }
+        try BackupError.reading(state.snapshot, read)
         try sections.readToEnd { body throws(BackupError) in try expect(body, in: state.snapshot) }
 
         guard let base else { return }

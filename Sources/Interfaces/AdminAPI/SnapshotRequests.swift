@@ -174,6 +174,7 @@ extension RestoreDocument {
         if progress.hasPausedLifecycle { lifecyclePaused = true }
         if progress.findings.rescuedCount > 0 { bodiesRescued = progress.findings.rescuedCount }
         if !progress.findings.unmarkedStores.isEmpty { unmarkedStores = progress.findings.unmarkedStores }
+        if progress.findings.lockedKeyCount > 0 { lockedKeys = progress.findings.lockedKeyCount }
         if !progress.findings.storeNotices.isEmpty { storeNotices = progress.findings.storeNotices }
         lossClaim = progress.findings.lossClaim
         let count = progress.lost.count + progress.findings.keyless.count

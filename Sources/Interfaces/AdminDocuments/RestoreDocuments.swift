@@ -39,6 +39,8 @@ package struct RestoreDocument: Codable, Sendable, Equatable {
     package var lostCount: Int?
     /// Some of them, from `lost_from` on. Never in the status, which anybody may read.
     package var lost: [LostObjectDocument]?
+    /// Access keys of users that no master key opens; nil: none.
+    package var lockedKeys: Int?
     /// The stores that counted as empty because their bucket lacks the marker; nil: none.
     package var unmarkedStores: [String]?
     /// Keeps the segments of the lost objects, in case they come back; nil: none can.
@@ -55,6 +57,10 @@ package struct RestoreDocument: Codable, Sendable, Equatable {
 
     package static func rescueNotice(_ count: Int) -> String {
         "rescued   \(count) \(count == 1 ? "body" : "bodies") that had moved, or that no claim protected"
+    }
+
+    package static func lockedNotice(_ count: Int) -> String {
+        "no key    \(count) access keys of users do not work without their master key. Add it, or run `rustfs-admin key reset-master`."
     }
 
     package static func unmarkedNotice(_ store: String) -> String {

@@ -2,6 +2,10 @@ import ArgumentParser
 package import Backup
 import FileAccess
 import Foundation
+import KeyManagement
+import KeyValueStore
+import MetadataState
+import ServerSettings
 
 /// What `snapshot inspect` takes and does in both programs.
 package struct InspectionOptions: ParsableArguments, Sendable {
@@ -22,6 +26,14 @@ package struct InspectionOptions: ParsableArguments, Sendable {
             valueName: "dir"))
     var tempDir: String?
 
+    @Flag(help: "Test whether the keys in the environment open the snapshot. --config and --key-file imply this.")
+    var testKeys = false
+
+    @Option(help: ArgumentHelp("Test the keys of this server configuration (YAML).", valueName: "file"))
+    var config: String?
+
+    @OptionGroup var keys: KeyOptions
+
     @OptionGroup var s3: S3Options
 
     package init() {}
@@ -29,14 +41,35 @@ package struct InspectionOptions: ParsableArguments, Sendable {
     /// - Throws: `TransferError`, `BackupError`.
     package func makeReport() async throws -> BackupReport {
         if source == "-", base == "-" { throw TransferError.twoPipes }
+        let trial = try makeTrial()
         let meter = TransferMeter()
         defer { meter.clear() }
         let file = try await input(source, meter)
         var full: OpenedBackup?
         if let base { full = try await input(base, meter) }
-        return try await Descriptor.blocking { [full] in
-            try BackupReport(inspecting: file, base: full, isQuick: quick, temporaryDirectory: tempDir)
+        var (report, needed) = try await Descriptor.blocking { [full] in
+            var needed: NeededKeys?
+            let report = try BackupReport(inspecting: file, base: full, isQuick: quick, temporaryDirectory: tempDir) {
+                state throws(MetadataReadError) in
+                if trial != nil { needed = try NeededKeys(of: state) }
+            }
+            return (report, needed)
         }
+        guard let trial, let needed else { return report }
+        report.keys = await needed.test(with: trial, carried: file.header.masterKey).map {
+            BackupReport.Key(name: $0.key, use: $0.use, problem: $0.problem)
+        }
+        return report
+    }
+
+    private func makeTrial() throws(TransferError) -> KeyTrial? {
+        guard testKeys || config != nil || !keys.keyFile.isEmpty else { return nil }
+        if quick { throw TransferError(.usage, "--quick reads too little to test keys. Omit it.") }
+        let configuration: ServerConfiguration
+        do throws(InvalidConfiguration) {
+            configuration = try ServerConfiguration.load(file: config, environment: KeyOptions.environment).configuration
+        } catch { throw TransferError(.usage, error.description) }
+        return try keys.makeTrial(configuration)
     }
 
     private func input(_ text: String, _ meter: TransferMeter) async throws -> OpenedBackup {

@@ -60,7 +60,9 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     ) {
         self.engine = engine
         (engine as? ReplicatedEngine)?.node.report(.check, among: .check)
-        exporter = BackupExporter(engine.backupSource, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
+        var source = engine.backupSource
+        source.masterKey = MasterSecrets.carried(masterSecrets, configuration)
+        exporter = BackupExporter(source, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
         hashingThreads = NIOThreadPool(numberOfThreads: System.coreCount)
         hashingThreads.start()
         let accounts = [configuration.s3.root] + configuration.s3.users
@@ -111,7 +113,9 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             engine: front(keys), configuration: service,
             hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger, requests: requests)
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
-        engine.restoring?.tryKeys { [weak keys] in keys.map { KeyTrial($0) } }
+        engine.restoring?.tryKeys { [weak keys] in
+            keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords() } }
+        }
         (engine as? ReplicatedEngine)?.answerKeyCalls { [weak keys] in await keys?.keyringHas(fingerprint: $0) }
     }
 

@@ -83,6 +83,7 @@ struct CreateSnapshot: AsyncParsableCommand {
     private func write(_ settings: ServerConfiguration) async throws -> (file: BackupFile, notes: [String]) {
         let configuration = EngineConfiguration.offline(settings)
         let (directory, paths) = (configuration.directory, configuration.paths)
+        let masterKey = MasterSecrets.carried((try? MasterSecrets.load(settings)) ?? [], settings)
         if let member = try NodeIdentityFile(dataDirectory: directory, fileSystem: POSIXFileSystem()).load() {
             if selfContained { throw ValidationError("--self-contained needs a single node or a running cluster.") }
             let node = RaftNodeConfiguration(
@@ -91,21 +92,26 @@ struct CreateSnapshot: AsyncParsableCommand {
                 logger: configuration.logger)
             // `rejoin` prints whole paths.
             let shelf = setAside.map { String($0.split(separator: "/").last ?? "") }
-            return try await FormerStateExport(node, bodiesPath: paths.objectData).run(request, shelf: shelf, program: program)
+            return try await FormerStateExport(node, bodiesPath: paths.objectData, masterKey: masterKey)
+                .run(request, shelf: shelf, program: program)
         }
         // Opening would create an empty state, and a mistyped path would yield an empty backup.
         let isSingle = settings.metadata.engineType == .local && setAside == nil
         guard isSingle, FileManager.default.fileExists(atPath: "\(paths.keyValue)/CURRENT") else {
             throw ValidationError("\(directory) is not the data directory of a \(isSingle ? "single" : "cluster") node.")
         }
-        return (try await write(single: configuration), [])
+        return (try await write(single: configuration, masterKey), [])
     }
 
-    private func write(single configuration: EngineConfiguration) async throws -> BackupFile {
+    private func write(
+        single configuration: EngineConfiguration, _ masterKey: @escaping BackupSource.MasterKey
+    ) async throws -> BackupFile {
         let lock = try EngineOpening.lock(configuration)
         defer { withExtendedLifetime(lock) {} }
         let engine = try await EngineOpening.local(configuration)
-        let exporter = BackupExporter(engine.backupSource, program: program, logger: configuration.logger)
+        var source = engine.backupSource
+        source.masterKey = masterKey
+        let exporter = BackupExporter(source, program: program, logger: configuration.logger)
         let result: Result<BackupFile, BackupError>
         do throws(BackupError) { result = .success(try await exporter.create(request)) } catch { result = .failure(error) }
         await engine.close()

@@ -1,7 +1,9 @@
 import Authorization
+import Backup
 import Engines
 import FileAccess
 import IAM
+import KeyManagement
 import Logging
 import Replication
 import RustFSMetadata
@@ -13,14 +15,14 @@ import TextFormats
 /// All nodes of a cluster need the same.
 enum MasterSecrets {
     /// In the data directory of a node that was alone at its first start.
-    private static let fileName = "master.key"
+    private static let fileName = BackupRestore.masterKeyName
 
     /// The present one, then earlier ones. Empty: the nodes of this cluster have no secret in common.
     /// Nil: the node is alone and has none, so it needs `create`.
     static func load(_ configuration: ServerConfiguration) throws -> [String]? {
         let replication = configuration.metadata.engineType == .replicated ? configuration.metadata.replication : nil
         // Whichever was used before opens what it has sealed.
-        let secrets = configuration.encryption.secrets + (replication?.security.secrets ?? [])
+        let secrets = configuration.masterSecrets
         let directory = AbsolutePath.of(configuration.dataDirectory)
         let path = "\(directory)/\(fileName)"
         let fileSystem = POSIXFileSystem()
@@ -41,6 +43,15 @@ enum MasterSecrets {
         let secret = String(decoding: Hexadecimal.encode(bytes), as: UTF8.self)
         try POSIXFileSystem().replaceFile("\(directory)/\(fileName)", in: directory, with: Array("\(secret)\n".utf8))
         return [secret]
+    }
+
+    /// Lets backups carry those of the secrets that are not in the configuration.
+    static func carried(_ secrets: [String], _ configuration: ServerConfiguration) -> BackupSource.MasterKey {
+        { records in
+            CarriedKey.make(
+                for: records, generated: secrets, configured: configuration.masterSecrets,
+                passwords: configuration.backupPasswords())
+        }
     }
 
     /// Has the present one open the secret keys of users, if any of this node's secrets does.

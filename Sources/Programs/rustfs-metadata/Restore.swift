@@ -17,7 +17,8 @@ struct Restore: AsyncParsableCommand {
         discussion: """
             The directory must be empty or must not exist. A server started on it serves the snapshot's contents, either alone \
             or as the first node of a new cluster. The other nodes of that cluster start with empty directories. Pass --config \
-            if the snapshot uses outside stores or encryption, or if the configuration places the store or the bodies elsewhere.
+            so that it finds the keys, the outside stores, and the places of the store and the bodies. If a key is missing, the \
+            restore fails and names it.
 
             Exit codes: 0 restored, 1 restore failed, 64 invalid command line, 65 the file is damaged, incomplete or not a \
             snapshot file, 78 invalid configuration.
@@ -38,8 +39,10 @@ struct Restore: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Configuration file (YAML) of the new node.", valueName: "file"))
     var config: String?
 
-    @Flag(help: "List the objects whose bodies or keys are missing everywhere, and restore the rest.")
+    @Flag(help: "Accept that bodies or keys are missing everywhere: list what needs them, and restore the rest.")
     var skipLost = false
+
+    @OptionGroup var keys: KeyOptions
 
     @OptionGroup var s3: S3Options
 
@@ -47,9 +50,6 @@ struct Restore: AsyncParsableCommand {
         let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
         warnOfOtherDirectory()
         let engine = EngineConfiguration.offline(settings)
-        let replication = settings.metadata.engineType == .replicated ? settings.metadata.replication : nil
-        let secrets = settings.encryption.secrets + (replication?.security.secrets ?? [])
-        let keys = KeyTrial(settings.encryption, masterSecrets: secrets)
         let restoring: BackupRestore
         do { restoring = try await engine.makeRestore() } catch {
             LineWriter.standardError.write("rustfs-metadata: \(error)")
@@ -57,6 +57,7 @@ struct Restore: AsyncParsableCommand {
         }
         let meter = TransferMeter()
         do {
+            let keys = try keys.makeTrial(settings)
             let pair = try await SnapshotInput.pair(source, base: base, s3: s3, meter: meter)
             let file = try await restoring.run(pair.file.opened, base: pair.base?.opened, skipsLost: skipLost, keys: keys)
             meter.clear()
@@ -74,12 +75,7 @@ struct Restore: AsyncParsableCommand {
             for store in file.findings.unmarkedStores { print(RestoreDocument.unmarkedNotice(store)) }
             for line in file.findings.storeNotices { print(line) }
             if file.findings.rescuedCount > 0 { print(RestoreDocument.rescueNotice(file.findings.rescuedCount)) }
-            if file.findings.untriedCount > 0 {
-                print("unchecked \(file.findings.untriedCount) encrypted objects, because their keys are not configured here")
-                print(
-                    "          To read them, the server needs the original master key (cluster secret or master.key), keyring or Vault."
-                )
-            }
+            if file.findings.lockedKeyCount > 0 { print(RestoreDocument.lockedNotice(file.findings.lockedKeyCount)) }
             print("restored  \(engine.directory); start a server on it")
             print(
                 "          For a cluster, restore on this node only: the others start with empty directories and copy from it.")
@@ -98,7 +94,7 @@ struct Restore: AsyncParsableCommand {
     /// No error: the directory may be moved or mounted there later.
     private func warnOfOtherDirectory() {
         guard let config,
-            let loaded = try? ServerConfiguration.load(file: config, environment: ServerConfiguration.offlineEnvironment)
+            let loaded = try? ServerConfiguration.load(file: config, environment: KeyOptions.environment)
         else { return }
         func resolved(_ path: String) -> String { URL(fileURLWithPath: path).resolvingSymlinksInPath().path }
         let configured = loaded.configuration.dataDirectory
@@ -126,15 +122,10 @@ extension EngineConfiguration {
 }
 
 extension ServerConfiguration {
-    /// An operator's shell has the admin token for `rustfs-admin`. It is not needed here, and would conflict with the file's.
-    fileprivate static var offlineEnvironment: [String: String] {
-        ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RUSTFS_ADMIN_TOKEN") }
-    }
-
     static func offline(file: String?, dataDirectory: String) throws -> ServerConfiguration {
         do throws(InvalidConfiguration) {
             let loaded = try ServerConfiguration.load(
-                file: file, environment: offlineEnvironment, flags: ["--data": dataDirectory])
+                file: file, environment: KeyOptions.environment, flags: ["--data": dataDirectory])
             return loaded.configuration
         } catch {
             LineWriter.standardError.write(error.description)

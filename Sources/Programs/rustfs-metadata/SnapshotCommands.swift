@@ -21,8 +21,8 @@ struct SnapshotCommands: AsyncParsableCommand {
             discussion: """
                 The command changes nothing and needs no server. docs/operations/backup.md describes snapshot files.
 
-                Exit codes: 0 the file is intact, 1 it could not be read, 64 invalid command line, 65 it is damaged or not a \
-                snapshot file.
+                Exit codes: 0 the file is intact, 1 it could not be read or a tested key is missing, 64 invalid command line, \
+                65 it is damaged or not a snapshot file.
                 """
         )
 
@@ -32,8 +32,9 @@ struct SnapshotCommands: AsyncParsableCommand {
         var output = Output.text
 
         mutating func run() async throws {
+            let report: BackupReport
             do {
-                let report = try await inspection.makeReport()
+                report = try await inspection.makeReport()
                 switch output {
                 case .text: for line in report.lines { print(line) }
                 case .json: print(String(decoding: AdminJSON.encode(report, isPretty: true), as: UTF8.self), terminator: "")
@@ -43,6 +44,7 @@ struct SnapshotCommands: AsyncParsableCommand {
                 if (error as? TransferError)?.kind == .usage { throw ExitCode.validationFailure }
                 throw (error as? BackupError)?.isOfFile == true ? ExitCode.badData : ExitCode.cannotRun
             }
+            if report.lacksKey { throw ExitCode.cannotRun }
         }
     }
 }

@@ -95,7 +95,7 @@ package final class SecretSealer: Sendable {
     }
 
     /// The boxes of the record, and which master key opens each.
-    private func boxes(of record: [UInt8]) -> [(keyIndex: Int?, content: [UInt8]?)] {
+    func boxes(of record: [UInt8]) -> [(keyIndex: Int?, content: [UInt8]?)] {
         stride(from: 0, to: record.count, by: Self.boxByteCount).map { start in
             let box = Array(record[start..<min(start + Self.boxByteCount, record.count)])
             for (index, masterKey) in masterKeys.enumerated() {

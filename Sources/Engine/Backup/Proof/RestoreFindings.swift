@@ -8,8 +8,8 @@ package struct RestoreFindings: Hashable, Sendable {
     package var damagedCount = 0
     /// Objects that were kept although their keys do not open them. A key can come back.
     package var keyless: [LostObject] = []
-    /// Encrypted objects whose kind of key the program was not given.
-    package var untriedCount = 0
+    /// Access keys of users that were kept although no master key opens them.
+    package var lockedKeyCount = 0
     /// If objects were given up: the stores that counted as empty because their bucket lacks the marker.
     package var unmarkedStores: [String] = []
     /// Keeps the segments of the objects that were given up, in case they come back.

@@ -2,7 +2,7 @@ import KeyValueStore
 import Maintenance
 import MetadataState
 
-/// The data keys of encrypted objects.
+/// The master key, and the data keys of encrypted objects.
 extension RestoreProof {
     private struct Entry: Sendable {
         var request: RewrapKey
@@ -24,8 +24,8 @@ extension RestoreProof {
 
     /// - Returns: whether the state has any.
     mutating func proveKeys(with probe: (any KeyProbe)?) async throws(BackupError) -> Bool {
-        findings.untriedCount = 0
         let view = try await Self.view(of: finder.cluster)
+        let hasMasterKey = try await proveMasterKey(with: probe, replacing: view?.access)
         let (records, sealingKeys) = try await read { saved throws(MetadataReadError) in
             try saved.accessRecords(keepingKeysOf: view?.access)
         }
@@ -37,11 +37,7 @@ extension RestoreProof {
                 hasKeys = true
                 if let amendment = await entry.choose(probe, records) { amendments.append(amendment) }
                 if entry.request.new.provider == .builtIn { usesBuiltInKey = true }
-                if entry.verdict == .untried {
-                    findings.untriedCount += 1
-                } else if entry.verdict != .opens {
-                    failed.append(entry)
-                }
+                if case .fails = entry.verdict { failed.append(entry) }
             }
             if exceedsBound(failed.count) { try refuse(failed) }
             try await amend(amendments)
@@ -53,12 +49,28 @@ extension RestoreProof {
         failed.removeAll { $0.verdict == .opens }
         if !finder.skipsLost { try refuse(failed) }
         findings.keyless = failed.map(\.content.object)
-        return hasKeys
+        return hasKeys || hasMasterKey
+    }
+
+    /// - Returns: whether the state needs one.
+    private mutating func proveMasterKey(
+        with probe: (any KeyProbe)?, replacing running: AccessRecords?
+    ) async throws(BackupError) -> Bool {
+        let saved = try await read { saved throws(MetadataReadError) in try saved.accessRecords(keepingKeysOf: nil).records }
+        guard let probe, !saved.sealingRecords.isEmpty else { return false }
+        let finding = await probe.unlock(saved, replacing: running, carried: file.header.masterKey)
+        findings.lockedKeyCount = finding.problem == nil ? 0 : saved.accessKeyIDs.count
+        if let problem = finding.problem, !finder.skipsLost {
+            throw .keyless(path: file.path, what: "\(findings.lockedKeyCount) access keys that would not work", reason: problem)
+        }
+        recoveredSecrets = finding.recovered
+        try await amend(finding.changes.map { .keep($0) })
+        return true
     }
 
     private func refuse(_ failed: [Entry]) throws(BackupError) {
         for case .fails(let reason) in failed.lazy.map(\.verdict) {
-            throw .keyless(path: file.path, count: failed.count, reason: reason)
+            throw .keyless(path: file.path, what: "\(failed.count) encrypted objects that would be unreadable", reason: reason)
         }
     }
 

@@ -24,6 +24,9 @@ package struct RestoreProof: Sendable {
     /// Outside bodies that the base of a differential backup lists, because they were local then.
     private(set) var movedCount: UInt64 = 0
 
+    /// Master keys that the state needs, and that the configuration of the new node lacks.
+    var recoveredSecrets: [String] = []
+
     let file: OpenedBackup
     let store: RocksDBStore
     private(set) var finder: BodyFinder

@@ -14,8 +14,11 @@ import ReplicaCore
 package struct FormerStateExport: Sendable {
     private let node: RaftNodeConfiguration
     private let bodiesPath: String
+    private let masterKey: BackupSource.MasterKey
 
-    package init(_ node: RaftNodeConfiguration, bodiesPath: String) { (self.node, self.bodiesPath) = (node, bodiesPath) }
+    package init(_ node: RaftNodeConfiguration, bodiesPath: String, masterKey: @escaping BackupSource.MasterKey) {
+        (self.node, self.bodiesPath, self.masterKey) = (node, bodiesPath, masterKey)
+    }
 
     /// Blocks its thread as well as suspending: for a program that does nothing else.
     ///
@@ -78,9 +81,10 @@ package struct FormerStateExport: Sendable {
         let folder = "\(bodiesPath)/\(ObjectDataStore.formerBodiesName)"
         defer { try? node.fileSystem.removeAll(folder) }
         let bodies = try FormerBodies(of: request.withData ? store.makeSnapshot() : nil, from: bodiesPath, in: folder, node)
-        let source = BackupSource(
+        var source = BackupSource(
             keyValuePath: state.folder.path, fileSystem: node.fileSystem, bodies: bodies, store: { store },
             cluster: { _ in cluster })
+        source.masterKey = masterKey
         return try await BackupExporter(source, program: program).create(request)
     }
 }

@@ -26,7 +26,6 @@ struct ShowEncryption: AdminCommand {
         var notes = status.problems
         if status.usesBuiltInKey {
             notes.append("There is no keyring or Vault, so encrypted objects use the built-in key, which is made on first use.")
-            notes.append("Keep a copy of the master key: without it, no backup can restore them.")
         }
         connection.output.show(json: bytes, lines: (hasKeys ? table.lines + (notes.isEmpty ? [] : [""]) : []) + notes)
         if !status.problems.isEmpty { throw .verdict(.refused) }

@@ -9,7 +9,8 @@ struct InspectSnapshot: AsyncParsableCommand {
         discussion: """
             The command changes nothing and contacts no node.
 
-            The exit code is 1 if the file is damaged, truncated or not a snapshot file, and 66 if it cannot be read.
+            The exit code is 1 if the file is damaged, truncated or not a snapshot file, or if a tested key is missing. \
+            It is 66 if the file cannot be read.
             """)
 
     @OptionGroup var inspection: InspectionOptions
@@ -21,6 +22,7 @@ struct InspectSnapshot: AsyncParsableCommand {
         do {
             let report = try await inspection.makeReport()
             output.show(json: AdminJSON.encode(report, isPretty: true), lines: report.lines)
+            if report.lacksKey { throw AdminFailure.verdict(.refused) }
         } catch let error as BackupError where !error.isOfFile {
             throw AdminFailure.unreadableFile("\(error)").show(as: output)
         } catch { throw AdminFailure(ofTransfer: error).show(as: output) }

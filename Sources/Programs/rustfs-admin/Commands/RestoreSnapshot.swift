@@ -111,6 +111,7 @@ struct RestoreSnapshot: AdminCommand {
         if let count = restore.bodiesRescued { Console.write(RestoreDocument.rescueNotice(count)) }
         for object in restore.lost ?? [] { Console.write(object.line) }
         for store in restore.unmarkedStores ?? [] { Console.write(RestoreDocument.unmarkedNotice(store)) }
+        if let count = restore.lockedKeys { Console.write(RestoreDocument.lockedNotice(count)) }
         for line in restore.storeNotices ?? [] { Console.write(line) }
         if let claim = restore.lossClaim {
             Console.write(

@@ -6,7 +6,7 @@ import KeyValueStore
 package enum KeyVerdict: Hashable, Sendable {
     case opens
     case fails(reason: String)
-    /// The program was not given that kind of key.
+    /// The library has no keys, and no server has a client's.
     case untried
 
     /// Whether a restore takes the running state's wrapping of a data key in place of the saved one. It does even if both work,
@@ -14,8 +14,24 @@ package enum KeyVerdict: Hashable, Sendable {
     package static func prefers(running: KeyVerdict, to saved: KeyVerdict) -> Bool { running == .opens || saved != .opens }
 }
 
+/// What a restore has to do so that the node's master keys open the saved state.
+package struct MasterKeyFinding: Sendable {
+    /// Of the saved state.
+    package var changes: [AccessChange] = []
+    /// The master keys that a new data directory must get.
+    package var recovered: [String] = []
+    /// Why the users' access keys would not work, in whole sentences.
+    package var problem: String?
+
+    package init() {}
+}
+
 /// Tries the server's keys for one restore.
 package protocol KeyProbe: Sendable {
+    /// Comes before the verdicts.
+    ///
+    /// - Parameter carried: the sealed master key in the file.
+    func unlock(_ saved: AccessRecords, replacing running: AccessRecords?, carried: [UInt8]?) async -> MasterKeyFinding
     /// - Parameter records: those of the restored state, which hold the built-in keys. They are the same in every call.
     func verdict(on key: WrappedKey, with records: AccessRecords) async -> KeyVerdict
 }
@@ -97,10 +113,18 @@ extension AccessRecords {
     package static let sealingKeyName = "sealing-key"
     package static let retiredKeyPrefix = "retired-sealing-key/"
 
-    fileprivate var sealedKeys: Set<[UInt8]> {
-        var values: Set<[UInt8]> = []
-        if let current = self[Self.sealingKeyName] { values.insert(current) }
-        forEach(withPrefix: Self.retiredKeyPrefix) { _, value in values.insert(value) }
-        return values
+    /// The current sealing key and the retired ones.
+    package var sealingRecords: [(name: String, value: [UInt8])] {
+        var records = self[Self.sealingKeyName].map { [(name: Self.sealingKeyName, value: $0)] } ?? []
+        forEach(withPrefix: Self.retiredKeyPrefix) { records.append(($0, $1)) }
+        return records
     }
+
+    package var accessKeyIDs: [String] {
+        var ids: [String] = []
+        forEach(withPrefix: "key/") { name, _ in ids.append(String(name.drop { $0 != "/" }.dropFirst())) }
+        return ids
+    }
+
+    fileprivate var sealedKeys: Set<[UInt8]> { Set(sealingRecords.map { $0.value }) }
 }

@@ -1,0 +1,32 @@
+import TextFormats
+
+extension ServerConfiguration {
+    /// The master keys that the operator has configured: the present one, then earlier ones.
+    package var masterSecrets: [String] {
+        encryption.secrets + (metadata.engineType == .replicated ? metadata.replication?.security.secrets ?? [] : [])
+    }
+
+    /// The secrets under which a backup seals a generated master key. Their holders can administer the node anyway.
+    /// Blocks, because the token's file may have changed.
+    package func backupPasswords() -> [String] {
+        let token: String? =
+            switch admin.token {
+            case nil: nil
+            case .text(let text): text
+            case .file(let path): try? CredentialFile.adminToken(path).secret
+            }
+        return [s3.root.usesPublicCredentials ? nil : s3.root.secretKey, token].compactMap { $0 }
+    }
+}
+
+extension CredentialFile {
+    /// The lines of any file of secrets. Of a line such as `RUSTFS_SECRET_KEY=…` in the packages' files, it takes the value. Blocks.
+    package static func secrets(in path: String) throws(ValueProblem) -> [String] {
+        let lines = try text(of: path).split(whereSeparator: \.isNewline).map { String($0).withoutSurroundingSpace }
+        let secrets = lines.filter { !$0.isEmpty }.map { line in
+            line.hasPrefix("RUSTFS_") ? String(line.drop { $0 != "=" }.dropFirst()) : line
+        }
+        guard !secrets.isEmpty else { throw ValueProblem("'\(path)' contains no secret") }
+        return secrets
+    }
+}

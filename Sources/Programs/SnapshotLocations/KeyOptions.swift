@@ -1,0 +1,35 @@
+import ArgumentParser
+import Foundation
+package import KeyManagement
+package import ServerSettings
+
+/// The secrets that an operator has kept, for the commands that open a snapshot without a server.
+package struct KeyOptions: ParsableArguments, Sendable {
+    @Option(
+        help: ArgumentHelp(
+            "A file with a secret from the time of the snapshot: the admin token, the root secret key, master.key or the cluster secret. Can be repeated.",
+            valueName: "file"))
+    var keyFile: [String] = []
+
+    package init() {}
+
+    /// An operator's shell has the admin token for `rustfs-admin`. It would conflict with the one in a configuration file.
+    package static var environment: [String: String] {
+        ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RUSTFS_ADMIN_TOKEN") }
+    }
+
+    /// Tries the keys of the configuration, those in the files, and the shell's admin token. Blocks.
+    package func makeTrial(_ configuration: ServerConfiguration) throws(TransferError) -> KeyTrial {
+        let shell = ProcessInfo.processInfo.environment
+        var kept = configuration.backupPasswords() + [shell["RUSTFS_ADMIN_TOKEN"]].compactMap { $0 }
+        if let path = shell["RUSTFS_ADMIN_TOKEN_FILE"], let file = try? CredentialFile.adminToken(path) {
+            kept.append(file.secret)
+        }
+        for path in keyFile {
+            do throws(ValueProblem) { kept += try CredentialFile.secrets(in: path) } catch {
+                throw TransferError(.usage, "--key-file: \(error.message)")
+            }
+        }
+        return KeyTrial(configuration.encryption, masterSecrets: configuration.masterSecrets, kept: kept)
+    }
+}
