@@ -1363,9 +1363,10 @@ components:
                 enum: [bring_back, replace, remove, written_meanwhile, unknown]
                 description: >-
                   Keys with the last two outcomes are left unchanged. `unknown` means that the server cannot determine whether
-                  the object existed.
+                  the object existed, or which version it had.
               bytes: { type: integer, minimum: 0, description: "The size of the object at the target time or, if there was none, of the object that is removed." }
         next: { type: string, description: Present if more keys follow this one. }
+        may_lack_keys: { type: boolean, description: Present if further objects may have existed whose versions and names are all gone. }
     NodeID: { type: integer, minimum: 1, maximum: 9223372036854775807 }
     HostAndPort:
       type: string

@@ -168,6 +168,33 @@ def counts(document):
     return tuple(document[name]["keys"] for name in ("bring_back", "replace", "remove", "written_meanwhile", "unknown"))
 
 
+def test_a_past_whose_version_is_gone_is_unknown_and_left_alone(cluster):
+    node, bucket = cluster.nodes[0], {"Bucket": "gone"}
+    s3 = client(node)
+    versioned(s3, "gone")
+    for key in ("middle", "marker", "whole"):
+        first = s3.put_object(**bucket, Key=key, Body=b"1")
+    doomed = {key: s3.put_object(**bucket, Key=key, Body=b"2") for key in ("middle", "oldest", "only")}
+    doomed["marker"] = s3.delete_object(**bucket, Key="marker")
+    moments = [index_of(doomed["marker"]), now()]
+    for key in ("middle", "oldest", "whole", "young"):
+        s3.put_object(**bucket, Key=key, Body=b"3")
+    for key, version in doomed.items():
+        s3.delete_object(**bucket, Key=key, VersionId=version["VersionId"])
+
+    for moment in moments:
+        looking = client(cluster.nodes[1], as_of=moment)
+        for key in doomed:
+            assert error_of(lambda: looking.get_object(**bucket, Key=key))[:2] == (409, "InvalidBucketState"), key
+            assert error_of(lambda: looking.list_objects_v2(**bucket, Prefix=key))[:2] == (409, "InvalidBucketState"), key
+        assert contents(looking, "gone", Prefix="w") == {"whole": b"1"}
+    assert contents(client(node, as_of=index_of(first)), "gone") == dict.fromkeys(["marker", "middle", "whole"], b"1")
+    done = rewind(node, "--bucket", "gone", "--to", moments[1], "--yes")
+    assert {each["key"]: each["outcome"] for each in done["keys"]} == dict.fromkeys(doomed, "unknown") | {"whole": "replace", "young": "remove"}
+    assert contents(s3, "gone") == {"marker": b"1", "middle": b"3", "oldest": b"3", "whole": b"1"}
+    cluster.wait_until_equal()
+
+
 def test_a_bad_script_is_undone(cluster):
     node = cluster.nodes[0]
     s3 = client(node)

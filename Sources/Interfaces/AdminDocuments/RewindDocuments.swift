@@ -50,8 +50,11 @@ package struct RewindDocument: Codable, Sendable, Equatable {
     package var keys: [Key]
     /// There are more after this key.
     package var next: String?
+    /// True or absent: keys may have been there whose versions and names are all gone.
+    package var mayLackKeys: Bool?
 
-    package init(index: UInt64, keys: [Key], next: String?) {
+    package init(index: UInt64, keys: [Key], next: String?, mayLackKeys: Bool = false) {
+        self.mayLackKeys = mayLackKeys ? true : nil
         self.index = index
         self.keys = keys
         self.next = next

@@ -50,8 +50,8 @@ extension ListObjectsPage {
     /// A listing shows all that was there, or nothing.
     /// - Throws: `InvalidBucketState`, naming the first key that may have been there.
     package func requireKnown(_ request: ClientRequest) throws(S3Error) {
-        guard let key = unknownKeys.first else { return }
-        throw S3Error(.replacedNullVersion, bucket: request.bucket, key: key.bytes)
+        if let key = unknownKeys.first { throw S3Error(.unknownVersion, bucket: request.bucket, key: key.bytes) }
+        if mayLackKeys { throw S3Error(.forgottenKeys, bucket: request.bucket) }
     }
 }
 

@@ -26,9 +26,12 @@ package enum StoredFeature: Sendable {
     case lastBackup
     /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
     case storeCalls
+    /// The gaps that removed versions leave in the past.
+    case pastGaps
 
     package var neededVersion: ClusterVersion {
         switch self {
+        case .pastGaps: .safeDefaults
         case .moreChecksums: .moreChecksums
         case .widerPolicies: .widerPolicies
         case .controls: .controls

@@ -20,6 +20,7 @@ import Testing
 
     init() throws {
         harness = try ApplyHarness(coordinating: .unversioned)
+        harness.hasSafeDefaults = true
         try harness.makeEach(Self.quotas + [.outside(.register(store: "far", id: Self.store, lineage: Self.store))])
     }
 
@@ -46,6 +47,29 @@ import Testing
         while case let tasks = try harness.reader.partTasks(), !tasks.isEmpty {
             try measure(.change(.tidyParts(.run(tasks))))
             try harness.make(.tidyParts(.run(tasks)))
+        }
+    }
+
+    @Test("Removing versions with the longest keys and records, when the ring of vanished keys is full")
+    mutating func gaps() throws {
+        try harness.make(Sample.versioning("b", .enabled))
+        func put(_ key: String) throws -> ObjectVersionID {
+            let attributes = StoredAttributes(contentType: String(repeating: "a", count: 30_000))
+            _ = try harness.write(
+                PutObject(
+                    bucket: Sample.reference("b"), key: Sample.key(key), body: .inline(ByteBuffer()),
+                    etag: EntityTag(high: 1, low: 1), attributes: attributes, owner: Sample.owner))
+            return .version(CommitPosition(index: harness.index, offset: 0))
+        }
+        let stem = String(repeating: "\0", count: 1020)
+        for number in 0..<VanishedKeys.countMax {
+            let id = try put("\(stem)\(number)")
+            try harness.make(Sample.delete("b", "\(stem)\(number)", id))
+        }
+        try measure(.change(Sample.deleteBucket("b")))
+        for id in try (0..<3).map({ _ in try put(stem) }) {
+            try measure(.change(Sample.delete("b", stem, id)), within: Sample.delete("b", stem, id).cost)
+            try harness.make(Sample.delete("b", stem, id))
         }
     }
 

@@ -16,6 +16,8 @@ struct ApplyHarness {
     var coordinates = false
     /// Whether it is at `ClusterVersion.lastGoodCopy`.
     var keepsLastGoodCopy = true
+    /// Whether it is at `ClusterVersion.safeDefaults`.
+    var hasSafeDefaults = false
     /// Of the operations that follow.
     var cause: ChangeCause?
 
@@ -72,6 +74,7 @@ struct ApplyHarness {
     ) throws -> [MetadataOutcome] {
         effects = ApplyEffects()
         (machine.coordinates, machine.keepsLastGoodCopy) = (coordinates, keepsLastGoodCopy)
+        machine.hasSafeDefaults = hasSafeDefaults
         var outcomes: [MetadataOutcome] = []
         for payload in payloads {
             index += 1

@@ -13,6 +13,7 @@ import Testing
         for batch in 0..<120 {
             // A quarter of the runs stay below `ClusterVersion.coordination`, and half of them reach it on the way.
             run.harness.coordinates = batch >= seed % 4 * 40
+            run.harness.hasSafeDefaults = batch >= seed % 4 * 50
             try run.playBatch()
             if run.hasFailed { return }
         }
@@ -35,6 +36,7 @@ import Testing
         var one = try ApplyHarness()
         var two = try ApplyHarness()
         (one.coordinates, two.coordinates) = (seed % 2 == 0, seed % 2 == 0)
+        (one.hasSafeDefaults, two.hasSafeDefaults) = (seed % 2 == 0, seed % 2 == 0)
         for payload in payloads { _ = try one.commit([payload]) }
         var rest = payloads[...]
         while !rest.isEmpty {

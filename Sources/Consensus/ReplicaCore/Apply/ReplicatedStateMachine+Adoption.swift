@@ -43,6 +43,8 @@ extension ReplicatedStateMachine {
         do throws(MetadataStoreFailure) { try metadata.keepControls(of: old, at: entry.index, in: transaction) } catch {
             throw .store(error)
         }
+        // Only now, because the operation of `keepControls` has no real time from which gaps could start.
+        metadata.hasSafeDefaults = cluster.version >= .safeDefaults
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
         write(cluster, in: transaction)

@@ -76,6 +76,7 @@ extension ReplicatedStateMachine {
             metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction)
         }
         record.version = version
+        metadata.hasSafeDefaults = version >= .safeDefaults
         metadata.coordinates = version >= .coordination
         metadata.keepsLastGoodCopy = version >= .lastGoodCopy
         write(record, in: transaction)

@@ -56,6 +56,7 @@ package struct ReplicatedStateMachine {
             position.map({ $0.index.rawValue == metadata.appliedIndex }) ?? true
         else { throw .damaged(RecordDamage("position", "it does not match the applied index, or records are missing")) }
         term = position?.term ?? .zero
+        self.metadata.hasSafeDefaults = cluster?.version ?? .first >= .safeDefaults
         self.metadata.coordinates = cluster?.version ?? .first >= .coordination
         self.metadata.keepsLastGoodCopy = cluster?.version ?? .first >= .lastGoodCopy
     }
@@ -107,6 +108,7 @@ package struct ReplicatedStateMachine {
         if version >= .changeFeed, !metadata.hasChangeHistory {
             metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction)
         }
+        metadata.hasSafeDefaults = version >= .safeDefaults
         metadata.coordinates = version >= .coordination
         metadata.keepsLastGoodCopy = version >= .lastGoodCopy
         _ = metadata.putReplicationRecord(

@@ -14,7 +14,7 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
         case remove
         /// Somebody has written it since the rewind began: it stays as it is.
         case writtenMeanwhile
-        /// Nobody can tell whether it was there: it stays as it is.
+        /// Nobody can tell what it was: it stays as it is.
         case unknown
     }
 
@@ -36,6 +36,8 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
         package var keys: [Key] = []
         /// More follow this key; `nil`: this was the last page.
         package var next: [UInt8]?
+        /// Keys may have been there whose versions and names are all gone.
+        package var mayLackKeys = false
     }
 
     let engine: Engine
@@ -73,8 +75,8 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
             throw EngineError(
                 .pastUnknown, "Versioning is not enabled on the bucket, and a rewind requires it.")
         }
-        var (candidates, next) = try await differences(after: marker)
         var page = Page()
+        var (candidates, next) = try await differences(after: marker, mayLackKeys: &page.mayLackKeys)
         let end = clock.now + Self.pageDuration
         while !candidates.isEmpty {
             let some = candidates.prefix(Self.parallelCount)
@@ -102,8 +104,11 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
     }
 
     /// Keys whose newest version may be another one than at the moment, in their order.
-    private func differences(after marker: [UInt8]) async throws(EngineError) -> ([Candidate], next: [UInt8]?) {
+    private func differences(after marker: [UInt8], mayLackKeys: inout Bool) async throws(EngineError) -> (
+        [Candidate], next: [UInt8]?
+    ) {
         let then = try await list(moment, after: marker)
+        mayLackKeys = then.mayLackKeys
         let now = try await list(.index(start), after: marker)
         // So far both are known.
         let end = [then.nextStartAfter, now.nextStartAfter].compactMap { $0 }.min { $0.lexicographicallyPrecedes($1) }
@@ -128,7 +133,7 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
         return try await engine.listObjects(request)
     }
 
-    /// The object of a moment; `nil`: there was none, or it was deleted for good.
+    /// The object of a moment; `nil`: there was none, or it has just been deleted for good.
     private func object(_ key: ObjectKey, at moment: Moment) async throws(EngineError) -> ObjectInfo? {
         do throws(EngineError) {
             let id = try await engine.findVersion(FindVersion(bucket: bucket, key: key, moment: moment, read: .eventual))
@@ -165,7 +170,8 @@ package struct BucketRewind<Engine: ObjectEngine>: Sendable {
     private func settle(_ candidate: Candidate, isTrial: Bool) async throws(EngineError) -> Outcome? {
         let (key, outcome) = (candidate.key, candidate.outcome)
         if outcome == .unknown { return outcome }
-        let old = candidate.then == nil ? nil : try await object(key, at: moment)
+        // Also if the listing lacks it: that may be because its name was not kept, and this throws then.
+        let old = try await object(key, at: moment)
         let current = candidate.now == nil ? nil : try await object(key, at: .index(start))
         // A copy would outlive the lease, and hiding an object could take a lock from its holder.
         if old?.wasLeased == true || current?.wasLeased == true { return nil }

@@ -149,7 +149,8 @@ extension CoordinatedEngine {
         let found = try await read(in: try await view(request.read), into: PartialPage(ObjectVersionID?.none)) {
             reader, partial throws(MetadataReadError) in
             try reader.metadata.findVersion(
-                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now)
+                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now,
+                isUpgraded: self.canStore(.pastGaps))
         }
         guard let found else { throw EngineError(.noSuchKey) }
         return found
@@ -210,7 +211,8 @@ extension CoordinatedEngine {
     private func listObjects(_ request: ListObjects, in view: EngineView) async throws(EngineError) -> ListObjectsPage {
         try await read(in: view, into: PartialPage(.empty)) { reader, partial throws(MetadataReadError) in
             try reader.metadata.listObjects(
-                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now)
+                request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now,
+                isUpgraded: request.moment != nil && self.canStore(.pastGaps))
         }
     }
 

@@ -61,7 +61,7 @@ extension AdministeredNode: BucketAdministration {
                 index: rewind.start,
                 keys: page.keys.map {
                     RewindDocument.Key(key: "\($0.key)", outcome: RewindDocument.Outcome($0.outcome), bytes: $0.size)
-                }, next: page.next.map { String(decoding: $0, as: UTF8.self) })
+                }, next: page.next.map { String(decoding: $0, as: UTF8.self) }, mayLackKeys: page.mayLackKeys)
         } catch {
             guard error.code == .quotaExceeded else { throw AdminError(error, ifUnknown: "A retry resumes the rewind.") }
             throw AdminError(

@@ -14,10 +14,11 @@ export function askToRewind(bucket, prefix, to, when = time(to)) {
 
   async function walk(perform) {
     const found = {};
-    let after, count = 0;
+    let after, mayLackKeys, count = 0;
     do {
       const part = await admin("POST", "/buckets/rewind", {bucket, prefix, to, index, after, perform});
       [index, after] = [part.index, part.next];
+      mayLackKeys ||= part.may_lack_keys;
       for (const {key, outcome} of part.keys) {
         const kind = (found[outcome] ??= {count: 0, keys: []});
         if (kind.count++ < 5) kind.keys.push(key);
@@ -26,7 +27,9 @@ export function askToRewind(bucket, prefix, to, when = time(to)) {
     } while (after && !isLeft);
     isPlanned = true;
     const rows = Object.entries(found).map(([outcome, kind]) => [outcomes[outcome], number(kind.count), kind.keys.join("\n")]);
-    return [after && h("p.warning", "The rewind was interrupted. Run it again to finish."), table(["What", "Keys.number", "Examples.name"], rows, "Nothing differs from that time.")];
+    return [after && h("p.warning", "The rewind was interrupted. Run it again to finish."),
+      mayLackKeys && h("p.warning", "More objects may have existed then. Their versions and names are gone, so only a backup has them."),
+      table(["What", "Keys.number", "Examples.name"], rows, "Nothing differs from that time.")];
   }
   ask(`Rewind ${bucket}/${prefix} to ${when}`, [
     h("p", "Old versions are restored as new versions. No version is deleted."), later(() => walk(false)), progress,

@@ -97,6 +97,7 @@ private struct Rewind: Encodable {
     var remove = Sum()
     var writtenMeanwhile = Sum()
     var unknown = Sum()
+    var mayLackKeys: Bool?
     /// Some of each kind, or all.
     var keys: [RewindDocument.Key] = []
 
@@ -112,6 +113,7 @@ private struct Rewind: Encodable {
 
     mutating func add(_ page: RewindDocument, keysShownMax: Int) {
         index = page.index
+        mayLackKeys = mayLackKeys ?? page.mayLackKeys
         for key in page.keys {
             let amount = Self.amount(key.outcome)
             self[keyPath: amount].keys += 1
@@ -140,7 +142,7 @@ private struct Rewind: Encodable {
         let changeCount = bringBack.keys + replace.keys + remove.keys
         let end =
             if changeCount == 0 {
-                "There is nothing to do."
+                unknown.keys == 0 && mayLackKeys == nil ? "There is nothing to do." : "Nothing can be rewound."
             } else if isDone {
                 "The rewind is complete. To undo it: \(undoing)"
             } else {
@@ -148,7 +150,13 @@ private struct Rewind: Encodable {
             }
         let keyCount = changeCount + writtenMeanwhile.keys + unknown.keys
         let more = keys.count < keyCount ? ["… and \(keyCount - keys.count) more: --all-keys shows them."] : []
-        return amounts.lines + (keys.isEmpty ? [] : [""] + shown.lines + more) + ["", end]
+        var notes = [""]
+        if unknown.keys > 0 { notes.append("Keys whose state at that point is unknown stay as they are.") }
+        if mayLackKeys != nil {
+            notes.append("More objects may have existed then. Their versions and names are gone, so only a backup has them.")
+        }
+        notes.append(end)
+        return amounts.lines + (keys.isEmpty ? [] : [""] + shown.lines + more) + notes
     }
 }
 

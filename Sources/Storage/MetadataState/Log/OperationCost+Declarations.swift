@@ -99,7 +99,8 @@ extension DeleteBucket {
     var cost: OperationCost {
         let uploads: OperationCost =
             (.rewrite + OperationCost(steps: 1)) * MetadataStateMachine.uploadsAbortedWithBucketCountMax
-        return uploads + .documents + .partScan * 3
+        let vanished: OperationCost = OperationCost(steps: 1, writes: 1, bytes: 3200) * Int(VanishedKeys.countMax + 1)
+        return uploads + vanished + .documents + .partScan * 3
     }
 }
 

@@ -40,7 +40,7 @@ package struct EngineReader {
         // A version with an id is the one that was found for the moment, whatever its date.
         if case .version? = request.versionID { return version }
         if let moment = request.moment, !moment.includes(version.position, version.record.writtenMilliseconds) {
-            throw .replacedNullVersion
+            throw .unknownVersion
         }
         return version
     }

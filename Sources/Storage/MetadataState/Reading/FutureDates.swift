@@ -6,7 +6,7 @@ import KeyValueStore
 /// change was. The change feed has the dates of those neighbours.
 struct FutureDates {
     /// Clocks that nothing corrects, as during an upgrade, may differ by so much without making a new write suspect.
-    private static var marginMilliseconds: UInt64 { 60_000 }
+    static var marginMilliseconds: UInt64 { 60_000 }
 
     private let time: UInt64
     /// Later dates are wrong.

@@ -21,15 +21,25 @@ extension MetadataReader {
     /// Hidden keys do not shorten the page, and it is truncated exactly if something more follows: after the last item the
     /// scan goes on to the next one that would be shown. The cost of a page depends neither on how many keys a folder holds
     /// nor on how many old versions a key has.
+    /// - Parameter isUpgraded: as in `findVersion`, like `present`.
     @specialized(where Reader == RocksDBSnapshot)
     package func listObjects(
         _ request: ListObjects, in bucket: BucketRecord, into partial: inout PartialPage<ListObjectsPage>,
-        present: UInt64 = .max
+        present: UInt64 = .max, isUpgraded: Bool = false
+    ) throws(MetadataReadError) {
+        try scanObjects(request, in: bucket, into: &partial, present: present, isUpgraded: isUpgraded)
+        guard let moment = request.moment, partial.isComplete, request.maxKeys > 0 else { return }
+        try addVanishedKeys(to: &partial.page, of: request, in: bucket, at: moment)
+    }
+
+    private func scanObjects(
+        _ request: ListObjects, in bucket: BucketRecord, into partial: inout PartialPage<ListObjectsPage>, present: UInt64,
+        isUpgraded: Bool
     ) throws(MetadataReadError) {
         let countMax = min(max(request.maxKeys, 0), Self.pageCountMax)
         var range = KeyRange(prefix: request.prefix, delimiter: request.delimiter, marker: request.startAfter)
         if !request.endBefore.isEmpty { range.end = request.endBefore }
-        var lookingBack = request.moment.map { LookingBack($0, present: present) }
+        var lookingBack = request.moment.map { LookingBack($0, present: present, isUpgraded: isUpgraded) }
         var position: [UInt8]?
         if case .at(let key) = partial.place { position = key } else { try lookingBack?.check(bucket, self) }
         partial.place = .end

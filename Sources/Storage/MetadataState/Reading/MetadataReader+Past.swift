@@ -3,13 +3,27 @@ import KeyValueStore
 extension MetadataReader {
     /// Goes on looking for the version that was the newest of a key at a moment.
     /// - Parameter present: milliseconds UTC; later dates are known to be wrong.
+    /// - Parameter isUpgraded: the cluster is at `ClusterVersion.safeDefaults`, so no past is told that may have unrecorded gaps.
     /// - Throws: `.noSuchKey` if that was a delete marker; `.pastUnknown`; `.invalidArgument` for a moment that is still to come.
     @specialized(where Reader == RocksDBSnapshot)
     package func findVersion(
         _ request: FindVersion, in bucket: BucketRecord, into partial: inout PartialPage<ObjectVersionID?>,
-        present: UInt64 = .max
+        present: UInt64 = .max, isUpgraded: Bool = false
     ) throws(MetadataReadError) {
-        var lookingBack = LookingBack(request.moment, present: present)
+        try scanVersions(
+            request, in: bucket, into: &partial, LookingBack(request.moment, present: present, isUpgraded: isUpgraded))
+        guard partial.isComplete, partial.page == nil else { return }
+        let (key, vanished) = (request.key.bytes, try vanishedKeys(in: bucket, at: request.moment))
+        if vanished.named.contains(key) { throw .unknownVersion }
+        if let (first, last) = vanished.unnamed, !key.lexicographicallyPrecedes(first), !last.lexicographicallyPrecedes(key) {
+            throw .failed(.forgottenKeys)
+        }
+    }
+
+    private func scanVersions(
+        _ request: FindVersion, in bucket: BucketRecord, into partial: inout PartialPage<ObjectVersionID?>,
+        _ lookingBack: consuming LookingBack
+    ) throws(MetadataReadError) {
         var position: [UInt8]?
         if case .at(let key) = partial.place { position = key } else { try lookingBack.check(bucket, self) }
         partial.place = .end
@@ -29,7 +43,7 @@ extension MetadataReader {
             let head = try scan.cursor.decodeValue(VersionRecordHead.decode)
             switch try lookingBack.look(at: head, &scan, bucket, self) {
             case .later: laterCount += 1
-            case .unknown: throw .replacedNullVersion
+            case .unknown: throw .unknownVersion
             case .there:
                 let id = head.flags.versionID(at: try scan.versionPosition())
                 guard head.isDeleteMarker else {
@@ -45,12 +59,16 @@ extension MetadataReader {
 
 /// Passes over what was written after a moment, so that a scan of a bucket's versions meets first what was the newest then.
 ///
-/// A version with an id stays until it is deleted by that id. A null version goes when the next one is written, and leaves no trace: if a
-/// null version is from after the moment, another one may have been there.
+/// A version that is removed leaves one of the key's `PastGaps`. A null version also goes when the next one is written, and leaves no trace
+/// then: if a null version is from after the moment, another one may have been there.
 struct LookingBack {
     enum Finding { case there, later, unknown }
 
     private let moment: Moment
+    private let present: UInt64
+    private let isUpgraded: Bool
+    /// The last key that was found to have no gap at the moment.
+    private var wholeKey: [UInt8]?
     /// Nil: the moment is an index, and dates do not matter.
     private var futureDates: FutureDates?
     /// Later versions in a row, and the key that they began with.
@@ -60,8 +78,8 @@ struct LookingBack {
     /// After so many some are leapt over if they are of one key, such as one that is written every second.
     private static var leapCount: Int { 64 }
 
-    init(_ moment: Moment, present: UInt64) {
-        self.moment = moment
+    init(_ moment: Moment, present: UInt64, isUpgraded: Bool) {
+        (self.moment, self.present, self.isUpgraded) = (moment, present, isUpgraded)
         if case .time(let time) = moment { futureDates = FutureDates(time: time, present: present) }
     }
 
@@ -78,6 +96,13 @@ struct LookingBack {
     mutating func check(_ bucket: BucketRecord, _ metadata: MetadataReader<some KeyValueReader>) throws(MetadataReadError) {
         guard bucket.versioning != .unversioned else {
             throw .failed(.pastUnknown, "The bucket is not versioned. Enable versioning to read its past states.")
+        }
+        if let gaps = try metadata.gapsStart(present: present, isUpgraded: isUpgraded), gaps.isAfter(moment),
+            bucket.versioned?.position.index ?? 0 <= gaps.index
+        {
+            throw .pastUnknown(
+                "That point is before the upgrade to cluster version 15, when deleted versions left no trace.",
+                from: gaps.milliseconds)
         }
         let history = try metadata.changeHistory()
         // A bucket whose record does not tell had versioning before the history began.
@@ -118,11 +143,16 @@ struct LookingBack {
         at head: VersionRecordHead, _ scan: inout KeyScan<Reader>, _ bucket: BucketRecord, _ metadata: MetadataReader<Reader>
     ) throws(MetadataReadError) -> Finding {
         let (position, written) = (try scan.versionPosition(), scan.writtenMilliseconds(head))
+        let key = try scan.objectKey()
+        if key != wholeKey, try metadata.hasGap(key, in: bucket, at: moment) { return .unknown }
+        wholeKey = key
         // A null version may be replaced before it is read, and only its date tells whether it is still the same.
         guard !head.isNull || moment.includes(position, written) else { return .unknown }
         let found = try finding(position, written, at: moment, metadata)
         guard found == .later else {
             laterCount = 0
+            // A restore has put this marker in the place of an object. Only a time can name a point before the restore.
+            if case .time = moment, head.isDeleteMarker, head.etag == MetadataStateMachine.tagOfLoss { return .unknown }
             return found
         }
         laterCount += 1
@@ -131,7 +161,6 @@ struct LookingBack {
             try scan.next()
             return .later
         }
-        let key = try scan.objectKey()
         guard key == laterKey else {
             laterKey = key
             try scan.next()
@@ -186,14 +215,18 @@ extension KeyScan {
 }
 
 extension EngineError {
-    package static let replacedNullVersion = EngineError(
+    package static let unknownVersion = EngineError(
         .pastUnknown,
-        "The object's state at that point is unknown: either it was written while versioning was suspended and the version it "
-            + "replaced was not kept, or a clock error dated it in the future.")
+        "The object's state at that point is unknown: its version has been deleted, has expired or was replaced while "
+            + "versioning was suspended, or a clock error dated it in the future.")
+    package static let forgottenKeys = EngineError(
+        .pastUnknown,
+        "It is unknown which objects existed at that point: more than \(VanishedKeys.countMax) keys have lost all their "
+            + "versions since, and their names were not kept.")
 }
 
 extension MetadataReadError {
-    static let replacedNullVersion = MetadataReadError.failed(.replacedNullVersion)
+    static let unknownVersion = MetadataReadError.failed(.unknownVersion)
 
     /// - Parameter milliseconds: from when on the bucket can be looked back at, if that is known.
     fileprivate static func pastUnknown(_ detail: String, from milliseconds: UInt64?) -> MetadataReadError {

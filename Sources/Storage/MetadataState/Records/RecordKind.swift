@@ -6,7 +6,7 @@ package enum RecordKind: CaseIterable, Sendable {
     case bucket, version, manifest, inline, upload, part, body, change
     case clusterState, replication, cursor, quota, abandoned, claim
     case bucketSettings, bucketState, versionIndex, bodyState, released, releaseQueue, externalReference
-    case partWork, request, accountCounter, lease, access
+    case partWork, request, accountCounter, lease, access, gaps, vanishedKey
 
     package enum Bound: Equatable, Sendable {
         /// It belongs to a bucket's owner, and counts against the metadata allowance by its `RecordWeight`.
@@ -23,7 +23,7 @@ package enum RecordKind: CaseIterable, Sendable {
         switch self {
         case .bucket, .bucketSettings, .version, .upload, .part, .released: .allowance
         case .bucketState: .follows([.bucket])
-        case .manifest, .versionIndex: .follows([.version])
+        case .manifest, .versionIndex, .gaps: .follows([.version])
         case .inline, .body, .bodyState, .partWork: .follows([.version, .part])
         case .releaseQueue: .follows([.released])
         case .externalReference: .follows([.version, .part, .released])
@@ -31,6 +31,7 @@ package enum RecordKind: CaseIterable, Sendable {
         case .request: .account(limit: "the allowance for request ids")
         case .lease: .account(limit: "the number of leases")
         case .access: .account(limit: "its share of the IAM store")
+        case .vanishedKey: .account(limit: "a ring of fixed size for each bucket")
         case .change: .cluster(limit: "the retention of the change feed")
         case .clusterState: .cluster(limit: "one of each")
         case .replication: .cluster(limit: "the members and their writes in flight")
@@ -60,7 +61,7 @@ package enum RecordKind: CaseIterable, Sendable {
     private static let singleKeys: [[UInt8]] = [
         KeySchema.applied, KeySchema.format, KeySchema.nextBucketID, KeySchema.accessState, KeySchema.changeHistory,
         KeySchema.timeMark, KeySchema.lifecycleState, KeySchema.coordination, KeySchema.leaseClock, KeySchema.outside,
-        KeySchema.metering, KeySchema.lastBackup,
+        KeySchema.metering, KeySchema.lastBackup, KeySchema.gapsStart,
     ]
 
     private static let prefixes: [(prefix: [UInt8], kind: RecordKind)] = [
@@ -77,6 +78,8 @@ package enum RecordKind: CaseIterable, Sendable {
         (KeySchema.leasedPrefix, .versionIndex),
         (KeySchema.nullIndexPrefix, .versionIndex),
         (KeySchema.completedPrefix, .versionIndex),
+        (KeySchema.gapsPrefix, .gaps),
+        (KeySchema.vanishedPrefix, .vanishedKey),
         (KeySchema.bucketTagsPrefix, .bucketSettings),
         (KeySchema.bucketDocumentsPrefix, .bucketSettings),
         (KeySchema.countersPrefix, .bucketState),

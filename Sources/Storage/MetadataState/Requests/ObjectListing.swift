@@ -86,6 +86,8 @@ package struct ListObjectsPage: Hashable, Sendable {
     package var nextStartAfter: [UInt8]?
     /// Of a past state: keys of which it cannot be told whether they were there. They count like the others.
     package var unknownKeys: [ObjectKey] = []
+    /// Likewise: there may be further such keys, whose names were not kept.
+    package var mayLackKeys = false
 
     package init(objects: [ListedObject], commonPrefixes: [[UInt8]], nextStartAfter: [UInt8]?) {
         for object in objects { self.objects.append(object) }

@@ -163,6 +163,24 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
             { _, value in Result { () throws(RecordDamage) in try decode(value) } }, visit: visit)
     }
 
+    /// The last record of a range.
+    func last<Record>(
+        _ family: ColumnFamily, from lowerBound: [UInt8], to upperBound: [UInt8],
+        _ decode: (RawSpan) throws(RecordDamage) -> Record
+    ) throws(ApplyStop) -> (key: [UInt8], record: Record)? {
+        var cursor: Transaction.Cursor
+        do {
+            cursor = try transaction.makeCursor(in: family, from: lowerBound, to: upperBound, tier: .all)
+            try cursor.seekToLast()
+        } catch { throw .failed(.store(error)) }
+        guard cursor.isValid else { return nil }
+        transaction.workByteCount += TransactionWork.accessByteCount
+        switch cursor.withValue({ value in Result { () throws(RecordDamage) in try decode(value) } }) {
+        case .failure(let damage): throw .failed(.damaged(damage))
+        case .success(let record): return (cursor.copiedKey, record)
+        }
+    }
+
     @inline(__always)
     private func walk<Record>(
         _ family: ColumnFamily, from lowerBound: [UInt8], to upperBound: [UInt8],

@@ -184,6 +184,7 @@ extension MetadataStateMachine {
         try writer.update(KeySchema.lifecycle(of: bucket.id)) { $0 = LifecycleProgress?.none }
         try setPlacement(nil, of: bucket.id, &writer)
         try uncount(bucket, &writer)
+        try deleteVanishedKeys(of: bucket, &writer)
         writer.delete(KeySchema.bucket(bucket.name), in: KeySchema.buckets, removing: entry.recordContribution)
         if let contribution = entry.countersContribution {
             writer.delete(KeySchema.counters(bucket.id), in: KeySchema.system, removing: contribution)

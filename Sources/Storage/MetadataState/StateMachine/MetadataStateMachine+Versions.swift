@@ -256,11 +256,14 @@ extension MetadataStateMachine {
         let revision = nextRevision(context)
         var change = CounterChange()
         change.removeVersion(size: version.head.size)
+        let removal = try removal(of: version, from: state, context, writer)
+        var wasLast = false
         writer.delete(version.key, in: KeySchema.objects, removing: version.contribution)
         try dropContent(of: version, state, keepsInline: false, context, &writer, &effects)
         if version.position == state.newest?.position {
             // In a bucket that was never versioned nothing can be below.
             let below = state.bucket.versioning == .unversioned ? nil : try newest(state.bucket, state.objectKey, writer)
+            wasLast = below == nil
             let isObjectBelow = below.map { !$0.head.isDeleteMarker } ?? false
             change.objects = (isObjectBelow ? 1 : 0) - (version.head.isDeleteMarker ? 0 : 1)
             if let below, below.head.isNull { deleteNullIndex(state, below, &writer) }
@@ -269,6 +272,7 @@ extension MetadataStateMachine {
         } else if version.head.isNull {
             deleteNullIndex(state, version, &writer)
         }
+        if let removal { try leaveGap(removal, of: version, state, wasLast: wasLast, &writer) }
         try count(change, in: state.bucket, &writer)
         keep(
             .objectDeleted, of: state.bucket, context, key: state.objectKey,

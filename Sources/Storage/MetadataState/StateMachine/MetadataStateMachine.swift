@@ -48,6 +48,10 @@ package struct MetadataStateMachine {
     package var coordinates = false
     /// Whether the rules of `ClusterVersion.lastGoodCopy` are in force. Only a cluster that is below that version turns them off.
     package var keepsLastGoodCopy = true
+    /// Whether the rules of `ClusterVersion.safeDefaults` are in force.
+    package var hasSafeDefaults = false
+    /// Whether the state has a `GapsStart`. It then records gaps at every cluster version.
+    var recordsGaps: Bool
     var coordination: CoordinationState?
     private var storedCoordination: Stored<CoordinationState>?
     /// Nil: the state has never had an outside store.
@@ -93,6 +97,7 @@ package struct MetadataStateMachine {
             Stored(record: $0, contribution: RecordHash.contribution(KeySchema.system, KeySchema.accessState, $0.encode()))
         }
         feed = try FeedState(loading: reader)
+        recordsGaps = try StoredRecords.read(reader, KeySchema.gapsStart, in: KeySchema.system, GapsStart.decode) != nil
         isMetering = try StoredRecords.read(reader, KeySchema.metering, in: KeySchema.system, UInt64.decode) != nil
         let coordination = try StoredRecords.read(
             reader, KeySchema.coordination, in: KeySchema.system, CoordinationState.decode)
@@ -170,6 +175,7 @@ package struct MetadataStateMachine {
         throws(MetadataStoreFailure) -> EngineError?
     {
         (readByteCount, partAllowance) = (0, PartLimits.entryCountMax)
+        if !recordsGaps, hasSafeDefaults { startGaps(at: operation.timestamp, &writer) }
         do throws(ApplyStop) {
             if coordinates, case nil = coordination {
                 coordination = CoordinationState()

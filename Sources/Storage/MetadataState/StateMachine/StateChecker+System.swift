@@ -43,6 +43,10 @@ extension StateChecker {
                 checker.ledger.stated(.buckets, key, count: record?.count ?? 0)
             } else if key.starts(with: KeySchema.lostPrefix) {
                 try checker.checkLost(key)
+            } else if key.starts(with: KeySchema.gapsPrefix) || key.starts(with: KeySchema.vanishedPrefix) {
+                try checker.checkGaps(key)
+            } else if key == KeySchema.gapsStart {
+                _ = try checker.read(key, in: KeySchema.system, GapsStart.decode)
             } else if !key.starts(with: KeySchema.countersPrefix), key != KeySchema.applied, key != KeySchema.format,
                 key != KeySchema.nextBucketID, key != KeySchema.accessState, key != KeySchema.changeHistory,
                 !key.starts(with: KeySchema.replicationPrefix), !Self.isControl(key), try !checker.checkCoordination(key),
