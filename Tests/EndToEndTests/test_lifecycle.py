@@ -119,6 +119,15 @@ def test_responses_name_the_earliest_deadline(s3, bucket):
     check(s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]}))
 
 
+def test_a_renamed_object_keeps_its_date_but_ages_from_the_rename(server, s3, bucket):
+    put_rules(s3, bucket, rule("trash/", Expiration={"Days": 7}))
+    assert raw(server, "PUT", f"/{bucket}/old", headers={"x-amz-rustfs-last-modified": "2020-01-01T00:00:00Z"}).status == 200
+    s3.rename_object(Bucket=bucket, Key="trash/old", RenameSource="old")
+    head = s3.head_object(Bucket=bucket, Key="trash/old")
+    deadline = email.utils.parsedate_to_datetime(head["Expiration"].split('"')[1])
+    assert head["LastModified"] == PAST and deadline.timestamp() > time.time() + 6 * DAY
+
+
 @pytest.fixture(scope="module")
 def cluster(workspace):
     receiver, library = Receiver(), build_library(workspace)

@@ -69,6 +69,7 @@ import Testing
                 ("version with a revision", [UInt64(VersionRecord.Layout.revisedVersion)]),
                 ("version with a lease", [UInt64(VersionRecord.Layout.leasedVersion)]),
                 ("backdated version", [UInt64(VersionRecord.Layout.backdatedVersion)]),
+                ("renamed version", [UInt64(VersionRecord.Layout.renamedVersion)]),
                 ("change", [UInt64(ChangeRecord.layoutVersion)]),
                 ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
                 ("change sequenced by its revision", [UInt64(ChangeRecord.sequencedLayoutVersion)]),
@@ -107,6 +108,7 @@ import Testing
         Table(
             header: ["limit", "value"],
             rows: [
+                ("gaps of a key", [UInt64(PastGaps.countMax)]), ("vanished keys of a bucket", [VanishedKeys.countMax]),
                 ("inline body bytes", [UInt64(VersionBody.inlineByteCountMax)]),
                 ("owner, bucket and location bytes", [UInt64(RecordLimits.nameByteCountMax)]),
                 ("attributes bytes", [UInt64(RecordLimits.attributesByteCountMax)]),

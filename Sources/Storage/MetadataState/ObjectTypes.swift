@@ -293,8 +293,13 @@ package struct ObjectInfo: Hashable, Sendable {
     package var revision: UInt64 = 0
     /// The lease that it is attached to, or 0.
     package var lease: UInt64 = 0
+    /// When a rename that kept its date moved it to this key, or 0.
+    package var renamedMilliseconds: UInt64 = 0
     /// If it is encrypted, `size` is that of the plaintext, but the engine's readers return the ciphertext.
     package var protection: ObjectProtection?
+
+    /// As in `VersionRecord`.
+    package var ageStartMilliseconds: UInt64 { max(lastModifiedMilliseconds, renamedMilliseconds) }
 
     package var isEncrypted: Bool { protection?.isEncrypted ?? false }
 }

@@ -40,6 +40,19 @@ import Testing
         }
     }
 
+    @Test("Without versioning, a rename keeps the date, but rules count from the rename", arguments: [false, true])
+    func renameInPlace(isUpgraded: Bool) throws {
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.put("k", protection: supplied))
+        harness.hasSafeDefaults = isUpgraded
+        try harness.make(Sample.rules(LifecycleRule(id: "r", expirationDays: 3)))
+        try harness.make(Sample.rename("k", to: "new"), timestamp: 9_500)
+        try harness.make(SetObjectTagging(bucket: Sample.bucket, key: Sample.key("new"), versionID: nil, tags: []).change)
+        #expect(try harness.newest("new").modifiedMilliseconds == 5)
+        #expect(try harness.expiry(at: 12_999).items.isEmpty == isUpgraded)
+        #expect(try harness.expiry(at: 13_000).items.map(\.kind) == [.current])
+        try harness.expectConsistent()
+    }
+
     @Test("A rename that makes a new version does not inherit the supplied time")
     func rename() throws {
         var harness = try overwritten()

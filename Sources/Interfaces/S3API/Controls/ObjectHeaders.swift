@@ -56,7 +56,7 @@ extension S3Operations {
     func describe(_ info: ObjectInfo, _ request: borrowing S3Request, in response: inout HTTPResponse) throws(S3Error) {
         if request.facts.right?.documents != nil, info.isLatest, info.lease == 0 {
             addExpiration(
-                size: info.size, tags: info.attributes.tags, modified: info.lastModifiedMilliseconds, request.facts,
+                size: info.size, tags: info.attributes.tags, modified: info.ageStartMilliseconds, request.facts,
                 to: &response.headers)
         }
         guard let protection = info.protection else { return }

@@ -153,7 +153,7 @@ package struct LifecycleScan: Sendable {
             throw .failed(.corruption, "a version's key is malformed")
         }
         let record = try cursor.decodeValue(VersionRecord.decode)
-        let (key, storeKey, modified, tags) = (place.key, next, record.modifiedMilliseconds, record.attributes.tags)
+        let (key, storeKey, modified, tags) = (place.key, next, record.ageStartMilliseconds, record.attributes.tags)
         func finding(_ kind: ExpireObjects.Item.Kind, by deadline: LifecycleConfiguration.Deadline?) -> Finding? {
             guard let deadline, deadline.milliseconds <= passed else { return nil }
             let hash = cursor.withValue { RecordHash.contribution(KeySchema.objects, storeKey, $0) }

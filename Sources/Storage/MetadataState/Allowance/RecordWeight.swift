@@ -14,8 +14,9 @@ enum RecordWeight {
 
     /// Without its parts or its description.
     static func ofVersion(keyByteCount: Int, _ value: RawSpan) -> Int {
-        // Each later layout adds a number. Without them, a new revision never makes an old version heavier.
-        let numberCount = Int(value.byte(at: VersionRecord.Layout.versionOffset) - VersionRecord.Layout.version)
+        // Later layouts add up to three numbers. Without them, a new revision never makes an old version heavier.
+        let layout = min(value.byte(at: VersionRecord.Layout.versionOffset), VersionRecord.Layout.backdatedVersion)
+        let numberCount = Int(layout - VersionRecord.Layout.version)
         return overhead + keyByteCount + value.byteCount - 8 * numberCount
     }
 

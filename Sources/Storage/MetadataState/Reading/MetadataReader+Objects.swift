@@ -29,7 +29,8 @@ package struct FoundVersion: Hashable, Sendable {
             lastModifiedMilliseconds: record.modifiedMilliseconds, attributes: record.attributes, checksum: record.checksum,
             owner: record.owner, bucketVersioning: versioning, parts: parts ?? [], isExternal: isExternal,
             wasLeased: record.lease != 0, descriptionHash: isExternal ? record.bodyHash : 0, revision: revision,
-            lease: isLatest ? record.lease : 0, protection: record.protection)
+            lease: isLatest ? record.lease : 0, renamedMilliseconds: record.isRenamed ? record.writtenMilliseconds : 0,
+            protection: record.protection)
     }
 }
 

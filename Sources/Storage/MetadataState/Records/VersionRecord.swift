@@ -31,9 +31,11 @@ package struct VersionFlags: OptionSet, Hashable, Sendable {
 /// A version without `hasInline`, `hasSingleBody` and `hasManifest` has no bytes.
 package struct VersionRecord: Hashable, Sendable {
     package var flags: VersionFlags
-    /// What clients see. A client may have supplied it, so it decides only the age of this version.
+    /// Its backdating comes from a rename that kept the date, and not from a client.
+    package var isRenamed = false
+    /// What clients see. A client may have supplied it, so it decides at most the age of this version.
     package var modifiedMilliseconds: UInt64
-    /// How much earlier than the write a supplied time is. Always 0 below `ClusterVersion.lastGoodCopy`.
+    /// How much earlier than the write or the rename that time is. Always 0 below `ClusterVersion.lastGoodCopy`.
     package var backdatingMilliseconds: UInt64 = 0
     package var size: UInt64
     package var etag: EntityTag
@@ -56,6 +58,9 @@ package struct VersionRecord: Hashable, Sendable {
 
     /// When it took the place of the version before it.
     package var writtenMilliseconds: UInt64 { modifiedMilliseconds &+ backdatingMilliseconds }
+
+    /// What lifecycle rules count the days of a current version from.
+    package var ageStartMilliseconds: UInt64 { isRenamed ? writtenMilliseconds : modifiedMilliseconds }
 
     /// Of its one body, which is longer than `size` if it is encrypted. The parts of a multipart object have their own.
     package var storedSize: UInt64 { CipherLayout.storedSize(of: size, isEncrypted: protection?.isEncrypted ?? false) }
@@ -87,6 +92,8 @@ package struct VersionRecord: Hashable, Sendable {
         package static let leasedVersion: UInt8 = 4
         /// The record ends in its backdating, its lease or 0, and its revision.
         package static let backdatedVersion: UInt8 = 5
+        /// As `backdatedVersion`, for a version that a rename has written.
+        package static let renamedVersion: UInt8 = 6
         package static let versionOffset = 0
         package static let flagsOffset = 1
         package static let checksumAlgorithmOffset = 2
@@ -154,7 +161,7 @@ package struct VersionRecord: Hashable, Sendable {
         }
         protection?.append(to: &record)
         if backdatingMilliseconds != 0 {
-            record[Layout.versionOffset] = Layout.backdatedVersion
+            record[Layout.versionOffset] = isRenamed ? Layout.renamedVersion : Layout.backdatedVersion
             for number in [backdatingMilliseconds, lease, revision] { record.appendLittleEndian(number) }
             return
         }
@@ -191,7 +198,8 @@ package struct VersionRecord: Hashable, Sendable {
         if head.flags.contains(.hasProtection) { record.protection = try ObjectProtection(&reader, bytes) }
         (record.revision, record.lease) = head.stamp(in: bytes)
         let layout = bytes.byte(at: Layout.versionOffset)
-        if layout == Layout.backdatedVersion {
+        if layout >= Layout.backdatedVersion {
+            record.isRenamed = layout == Layout.renamedVersion
             record.backdatingMilliseconds = try reader.readUInt64(bytes)
             guard record.writtenMilliseconds > record.modifiedMilliseconds else {
                 throw RecordDamage("VersionRecord", "its backdating is out of range")

@@ -21,7 +21,7 @@ package struct VersionRecordHead: Hashable, Sendable {
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecordHead {
         typealias Layout = VersionRecord.Layout
         guard bytes.byteCount >= Layout.headByteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
-        guard (Layout.version...Layout.backdatedVersion).contains(bytes.byte(at: Layout.versionOffset)) else {
+        guard (Layout.version...Layout.renamedVersion).contains(bytes.byte(at: Layout.versionOffset)) else {
             throw RecordDamage("VersionRecord", "its layout version is unknown")
         }
         let flags = VersionFlags(rawValue: bytes.byte(at: Layout.flagsOffset))
@@ -97,7 +97,7 @@ package struct VersionRecordHead: Hashable, Sendable {
 
     /// As in `VersionRecord`.
     package func writtenMilliseconds(in bytes: RawSpan) -> UInt64 {
-        let isBackdated = bytes.byte(at: VersionRecord.Layout.versionOffset) == VersionRecord.Layout.backdatedVersion
+        let isBackdated = bytes.byte(at: VersionRecord.Layout.versionOffset) >= VersionRecord.Layout.backdatedVersion
         return modifiedMilliseconds &+ (isBackdated ? bytes.littleEndianUInt64(at: bytes.byteCount - 24) : 0)
     }
 

@@ -67,6 +67,7 @@ extension MetadataStateMachine {
         _ record: inout VersionRecord, as wanted: ObjectProtection?, in bucket: BucketView, _ context: ChangeContext,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
+        record.isRenamed = false
         let now = try time(in: bucket, context, writer)
         record.modifiedMilliseconds = min(wanted?.originalMilliseconds ?? now, now)
         record.backdatingMilliseconds = keepsLastGoodCopy ? now - record.modifiedMilliseconds : 0

@@ -45,6 +45,11 @@ extension MetadataStateMachine {
         if bucket.versioning != .unversioned {
             let wanted = ObjectProtection(encryption: record.protection?.encryption)
             try protect(&record, as: wanted, in: bucket, context, writer)
+        } else if hasSafeDefaults {
+            // Clients see the old date, but the lifecycle rules of the new key count from now.
+            let now = max(try time(in: bucket, context, writer), record.writtenMilliseconds)
+            record.backdatingMilliseconds = now - record.modifiedMilliseconds
+            record.isRenamed = record.backdatingMilliseconds != 0
         }
         try includeInJob(object, of: bucket, context, &writer, &effects)
         // The description's count would go up and down again, and hashing it to find that count takes long.

@@ -15,7 +15,7 @@ struct ExpiryModel {
         rules(key, version.record).contains { rule in
             if version.isMarker, rule.expiredMarkers == .remove { return true }
             if let date = rule.expirationDateMilliseconds { return date <= time }
-            return have(rule.expirationDays, passedSince: version.record.modifiedMilliseconds)
+            return have(rule.expirationDays, passedSince: version.record.ageStartMilliseconds)
         }
     }
 
