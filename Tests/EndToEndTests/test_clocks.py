@@ -7,7 +7,7 @@ import types
 
 import boto3
 import pytest
-from support.admin import rustfs_admin
+from support.admin import ask, rustfs_admin
 from support.clients import REGION, make_client, raw
 from support.clock import Clock, build_library
 from support.cluster import wait_until
@@ -94,6 +94,31 @@ def test_a_single_node_recovers_when_its_clock_is_corrected(own_cluster, library
         assert node.client().request("GET", f"/files/{key}", headers={"x-rustfs-as-of": moment}).status == status, key
     assert rewind_plan(node, moment) == {"restarted": "remove"}
     assert rewind_plan(node, early) == dict.fromkeys(["before", "meanwhile", "later", "restarted"], "remove")
+
+
+def test_a_cluster_that_starts_days_ahead_expires_nothing_and_keeps_no_wrong_time(own_cluster, library):
+    cluster = own_cluster(3)
+    clocks = with_clocks(cluster, library)
+    cluster.start()
+    s3 = make_client(cluster.nodes[0])
+    s3.create_bucket(Bucket="files")
+    s3.put_object(Bucket="files", Key="today")
+    rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 3}}
+    s3.put_bucket_lifecycle_configuration(Bucket="files", LifecycleConfiguration={"Rules": [rule]})
+    for error in (6 * DAY, 0):
+        for node in cluster.nodes:
+            node.kill()
+            clocks[node].set_error(error)
+        for node in cluster.nodes:
+            node.start()
+        cluster.wait_until_ready()
+        for node in cluster.nodes:
+            wait_until(lambda node=node: "trusted" in ask(node, "GET", "/lifecycle")[1]["clock"], 60, "the clocks are known")
+            clock = ask(node, "GET", "/lifecycle")[1]["clock"]
+            assert clock["in_doubt"] == (error > 0), clock
+            assert abs(datetime.datetime.fromisoformat(clock["trusted"]).timestamp() - time.time()) < 600
+    assert s3.list_objects_v2(Bucket="files")["KeyCount"] == 1
+    assert_dated_now(cluster.nodes[0], "later")
 
 
 def test_one_wrong_clock_of_three_dates_nothing(own_cluster, library):

@@ -1,4 +1,5 @@
 import Engines
+import KeyValueStore
 import Logging
 import MetadataState
 import NIOCore
@@ -35,6 +36,8 @@ final class DeadlineTests: Sendable {
             await expectLocked(ids[0], engine)
         }
         try await open(day: 1) { engine in
+            await expectLocked(ids[0], engine)
+            try await engine.confirmClock()
             try await engine.delete("k", versionID: ids[0])
             await expectLocked(ids[1], engine)
         }
@@ -62,11 +65,20 @@ final class DeadlineTests: Sendable {
         }
         try await open(day: 2) { engine in
             try await engine.put("log/new", "x")
+            #expect(try await pass(engine) == LifecycleTotals())
+            try await engine.confirmClock()
             #expect(try await pass(engine) == LifecycleTotals(objectCount: 71, byteCount: 200_070))
             #expect(try await engine.keys() == ["log/new", "other"])
-            let mark = try await engine.scan(.eventual) { reader throws(MetadataReadError) in try reader.metadata.timeMark() }
-            #expect(mark?.milliseconds == engine.time.now)
             try await bed.waitForBodyFiles(0)
+        }
+        // An ordinary restart needs no confirmation.
+        clock.withLock { $0 += TimeMark.periodMilliseconds }
+        try await bed.withEngine(clock: { self.clock.withLock { $0 } }) { engine in
+            let running = engine.workers.start([LifecycleWorker(logger: bed.configuration().logger).worker(on: engine)])
+            while try EngineReader(engine.publication.view(), tier: .all).metadata.timeMark()?.milliseconds != engine.time.now {
+                try await Task.sleep(for: .milliseconds(2))
+            }
+            await running.stop()
         }
         #expect(try bed.check().problems == [])
     }
@@ -90,6 +102,7 @@ final class DeadlineTests: Sendable {
             }
         }
         try await open(day: 2) { engine in
+            try await engine.confirmClock()
             let worker = LifecycleWorker(
                 logger: bed.configuration().logger, turn: .zero, keptScanCountMax: 2)
             let totals = try await pass(engine, of: [worker])

@@ -38,7 +38,7 @@ struct OutsideCollectorTests {
             try await release(age: hour * 23)
             try await node.clock.pass(hour)
             #expect(segmentCount == 2)
-            calendar.advance(by: hour * 2)
+            try await advanceCalendar(by: hour * 2)
             election.state.withLock { $0.appliedByAll = 0 }
             try await node.clock.pass(hour)
             #expect(segmentCount == 2 && figures?.waiting != nil)
@@ -147,8 +147,14 @@ struct OutsideCollectorTests {
         await base.close()
     }
 
+    /// Deadlines would follow such a jump only after an hour.
+    private func advanceCalendar(by duration: Duration) async throws {
+        calendar.advance(by: duration)
+        try await base.confirmClock()
+    }
+
     private func release(age: Duration = .seconds(25 * 3600)) async throws {
         try await base.delete("released")
-        calendar.advance(by: age)
+        try await advanceCalendar(by: age)
     }
 }

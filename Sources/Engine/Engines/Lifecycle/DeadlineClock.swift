@@ -18,8 +18,8 @@ package final class DeadlineClock: Sendable {
 
     func reached(passed: UInt64) -> UInt64 { sole.withLock { $0.reached(passed: passed, elapsed: elapsed) } }
 
-    fileprivate func passed(clock: UInt64, stored: TimeMark?) -> UInt64 {
-        sole.withLock { $0.passed(clock: clock, elapsed: elapsed, stored: stored) }
+    fileprivate func passed(clock: UInt64, stored: TimeMark?, isAlone: Bool) -> UInt64 {
+        sole.withLock { $0.passed(clock: clock, elapsed: elapsed, stored: stored, isAlone: isAlone) }
     }
 }
 
@@ -31,9 +31,7 @@ extension CoordinatedEngine {
     }
 
     func passed(stored: TimeMark?) -> UInt64 {
-        let earliest = time.earliest
-        let alone = deadlines.passed(clock: earliest, stored: stored)
-        return hasOneClock ? alone : earliest
+        deadlines.passed(clock: time.earliest, stored: stored, isAlone: hasOneClock)
     }
 
     /// For an operator who has checked the clock: deadlines follow it from now on, however far it has jumped.

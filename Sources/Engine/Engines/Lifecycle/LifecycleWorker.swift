@@ -102,7 +102,12 @@ package final class LifecycleWorker: Sendable {
     ) async throws(EngineError) -> (names: [String], bucketCount: Int) {
         let mark = try await engine.read(.eventual) { reader throws(MetadataReadError) in try reader.metadata.timeMark() }
         let (passed, time) = (engine.passed(stored: mark), engine.time)
-        guard let mark, passed > 0, engine.isInCharge else { return ([], 0) }
+        guard passed > 0, engine.isInCharge else { return ([], 0) }
+        guard let mark else {
+            // Outside copies are deleted by the time too, and without a mark nothing would reveal a gap.
+            if try engine.publication.view().outside != nil { try await engine.write(MarkTime(TimeMark(milliseconds: passed))) }
+            return ([], 0)
+        }
         let isClockOff = max(time.now, mark.milliseconds) > passed + Self.clockGapMillisecondsMax
         if isClockOff, !wasClockOff {
             logger.warning(

@@ -94,6 +94,7 @@ extension LifecycleDocument {
             lines += [
                 "The clock is in doubt: the server's time is \(clock.time), and the last stored time is \(Amount.orUnknown(clock.mark)).",
                 "Expiry and retentions follow \(Amount.orUnknown(clock.trusted)). Fix the clock or, if it is right, run 'rustfs-admin lifecycle confirm-clock'.",
+                "After a stop of up to seven days, they catch up by themselves an hour after the start.",
             ]
         }
         guard let buckets, !buckets.isEmpty else { return lines }
