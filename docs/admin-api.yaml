@@ -217,10 +217,12 @@ paths:
         Needs the token or a client certificate even on a loopback address, and is not available through the console. The
         parameters are those of SnapshotFile. The response begins once the node has checked its records. After a later failure,
         the node closes the connection before Content-Length is reached, and GET /metadata/snapshots gives the reason.
+        Repeat the request if that says `repeatable`. The header `Snapshot-Incomplete: true` marks a file that lacks unreadable
+        objects or its claim.
       parameters:
         - { name: with_data, in: query, schema: { type: boolean, default: true } }
         - { name: self_contained, in: query, schema: { type: boolean, default: false } }
-        - { name: skip_lost, in: query, schema: { type: boolean, default: false } }
+        - { name: skip_lost, in: query, schema: { type: boolean } }
         - { name: without_claim, in: query, schema: { type: boolean, default: false } }
         - { name: rate_mib, in: query, schema: { type: integer, minimum: 1, maximum: 100000, default: 32 } }
         - { name: consistency, in: query, schema: { type: string, enum: [linearizable, eventual], default: linearizable } }
@@ -819,8 +821,8 @@ components:
       additionalProperties: false
       properties:
         path: { type: string, description: The absolute path of a file that does not exist yet. The default is a new file in the node's data directory. }
-        with_data: { type: boolean, default: false, description: Include the bodies of objects larger than 128 KiB. }
-        skip_lost: { type: boolean, default: false, description: Skip objects whose bodies are missing or damaged instead of failing. Requires with_data. }
+        with_data: { type: boolean, default: true, description: Include the bodies of objects larger than 128 KiB. }
+        skip_lost: { type: boolean, description: "By default, objects that cannot be read are left out, and the export ends as failed although the file is written. With true, it ends as done. With false, no file is written." }
         self_contained: { type: boolean, default: false, description: "Include all bodies, also those in outside stores." }
         without_claim: { type: boolean, default: false, description: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days." }
         rate_mib: { type: integer, minimum: 1, maximum: 100000, description: Write at most this many MiB per second. }
@@ -837,10 +839,11 @@ components:
         bytes_done: { type: integer, minimum: 0 }
         bytes_total: { type: integer, minimum: 0, description: "0 until the total is known." }
         id: { type: string, description: Identifies the file's contents. Present once the file is complete. }
-        error: { type: string, description: The reason for the failure. }
+        error: { type: string, description: "The reason for the failure. If id is present too, the file was written, but is incomplete." }
+        repeatable: { type: boolean, description: A download broke off at a body that cannot be read. This node's next one leaves that out. }
         claim: { type: string, description: The claim that keeps the file's bodies in outside stores. Present once the file is complete. }
         bodies_omitted: { type: integer, minimum: 1, description: The number of large bodies omitted from a file written without data. }
-        lost_count: { type: integer, minimum: 1, description: The number of objects skipped because of skip_lost. Present once the export is done. }
+        lost_count: { type: integer, minimum: 1, description: The number of objects that were left out because they cannot be read. Present once the file is written. }
         lost:
           type: array
           description: Up to 500 of the skipped objects, starting at lost_from. Not included in the cluster status.

@@ -146,7 +146,7 @@ struct ExporterTests {
         #expect(wholeCount > 1 && wholeCount < step)
     }
 
-    @Test("A body that cannot be read ends the backup, and is named")
+    @Test("A body that cannot be read is left out and reported, or ends a backup that must be complete")
     func bodyMissing() async throws {
         let bed = try BackupBed()
         let path = bed.path("missing.snap")
@@ -155,8 +155,12 @@ struct ExporterTests {
             let body = try await engine.storeBody(200_000, seed: 2).body
             try await engine.put("lost", .stored(body))
             try engine.loseFiles(of: [body.id])
+            let rest = try await engine.createSnapshot(to: bed.path("rest.snap"), withData: true)
+            #expect(rest.lost.map { "\($0.key)" } == ["lost"] && rest.shortfall?.contains("(1 in all)") == true)
+            var request = BackupRequest(path: path, withData: true)
+            request.failsOnLoss = true
             let error = await failure { () throws(BackupError) in
-                _ = try await engine.createSnapshot(to: path, withData: true)
+                _ = try await BackupExporter(engine.backupSource).create(request)
             }
             guard case .body(body, _)? = error else {
                 Issue.record("\(String(describing: error))")

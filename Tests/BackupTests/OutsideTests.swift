@@ -132,9 +132,10 @@ struct OutsideTests {
             store.objects = store.objects.filter { !$0.key.contains("/bodies/") }
             let exporter = BackupExporter(engine.backupSource)
             var request = selfContained(bed.path("rest.snap"))
+            request.failsOnLoss = true
             let error = await failure { () throws(BackupError) in _ = try await exporter.create(request) }
             #expect(error?.description.contains("--skip-lost") == true && !hasClaim)
-            request.skipsLost = true
+            request.failsOnLoss = false
             let file = try await exporter.create(request)
             #expect(file.lost.map { "\($0.key)" } == ["far"])
         }

@@ -433,10 +433,10 @@ def test_the_command_says_what_a_file_lacks(own_cluster):
 
     assert write("empty.snap").err == ""
     fill(node)
-    without, whole = write("without.snap"), write("whole.snap", "--with-data")
-    assert "warning" in without.err and "(3 in all)" in without.err and "--with-data" in without.err
+    without, whole = write("without.snap", "--without-data"), write("whole.snap")
+    assert "warning" in without.err and "(3 in all)" in without.err and "--without-data" in without.err
     assert whole.err == "" and "master key" in whole.out and "master key" in without.out
-    told = write("told.snap", "--output", "json")
+    told = write("told.snap", "--without-data", "--output", "json")
     assert told.document["bodies_omitted"] == 3 and told.err == without.err
 
 
@@ -499,10 +499,8 @@ def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own
     gone.unlink(), part.unlink(), flip_block(damaged, 1)
 
     command = ("metadata", "snapshot", "create", "--path", path, "--consistency", "eventual")
-    refused = rustfs_admin(*command, "--with-data", node=survivor)
-    assert refused.code == 1 and "--skip-lost" in refused.err and not path.exists(), refused
-    assert rustfs_admin(*command, "--skip-lost", node=survivor).code == 64
-    assert ask(survivor, {"path": str(path), "skip_lost": True})[0] == 400
+    assert rustfs_admin(*command, "--without-data", "--skip-lost", node=survivor).code == 64
+    assert ask(survivor, {"path": str(path), "with_data": False, "skip_lost": True})[0] == 400
     done = rustfs_admin(*command, "--with-data", "--skip-lost", node=survivor)
     assert done.code == 0 and "(3 in all)" in done.err, done
     assert [line for line in done.out.splitlines() if line.startswith("lost")] == [

@@ -185,18 +185,28 @@ def test_the_compose_service_retries_soon_then_waits_a_day_and_stops_on_a_signal
     assert [file.stat().st_size for file in (single.backups / "compose").iterdir()] == [recorded(single.node)["bytes"]]
 
 
+def test_no_job_repeats_a_backup_that_was_written_but_is_incomplete():
+    assert "\nRestartPreventExitStatus=3\n" in (ROOT / "ops/systemd/rustfs-backup.service").read_text()
+    job = yaml.safe_load((ROOT / "ops/kubernetes/kubernetes-backup.yaml").read_text())["spec"]["jobTemplate"]["spec"]
+    assert job["podFailurePolicy"]["rules"] == [{"action": "FailJob", "onExitCodes": {"operator": "In", "values": [3]}}]
+    *shell, script = yaml.safe_load((ROOT / "ops/compose/compose-backup.yaml").read_text())["services"]["backup"]["command"]
+    stand_ins = "incomplete() { return 3; }; sleep() { echo $1; kill -9 $$; }\n"
+    command = ["busybox", *shell, stand_ins + script.replace("$$", "$").replace("rustfs-admin", "incomplete")]
+    assert subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout.split() == ["86400"]
+
+
 def test_only_a_good_backup_counts_and_it_grows_old_across_restarts(fresh):
     s3, node = fresh.start(), fresh.node
     s3.create_bucket(Bucket="files")
     put(s3, "files", "large")
-    for number, options in enumerate(("--path $PWD/{}", "--path $PWD/{} --with-data --consistency eventual",
+    for number, options in enumerate(("--path $PWD/{} --without-data", "--path $PWD/{} --with-data --consistency eventual",
                                       "--to {} --without-data", "--to {} --consistency eventual", "--to - | cat >{}")):
         fresh.run(f"set -o pipefail; {CREATE} {options.format(f'{number}.snap')}")
         assert metric(node) == float("inf"), options
     fresh.run(f"{CREATE} --to s3://no-such-bucket/", succeeds=False)
     wait_until(lambda: "Last good backup: none" in fresh.run("rustfs-admin metadata status"), 60, "the status has no backup")
 
-    good = json.loads(fresh.run(f"{CREATE} --path $PWD/good.snap --with-data --output json"))
+    good = json.loads(fresh.run(f"{CREATE} --path $PWD/good.snap --output json"))
     assert metric(node) < 3600
     node.kill()
     clock = Clock(build_library(fresh.root), fresh.root / "clock")

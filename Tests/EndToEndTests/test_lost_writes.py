@@ -99,10 +99,9 @@ def test_lost_objects_can_be_read_before_and_after_the_rejoin(own_sites, own_clu
     for path in list(old.data.glob("metadata/mx/??/??/*")):
         path.unlink()
     next(path for path in old.data.glob("metadata/mx/set-aside/*/*/*") if content(path) == lost["/docs/large-plain"]).unlink()
-    save(old, tmp_path / "none.snap", "--set-aside", shelf, refusal="cannot be read")
     skipped = save(old, tmp_path / "rest.snap", "--set-aside", shelf, "--skip-lost")
     assert "large-plain" in skipped and "large-secret" not in skipped
-    assert not list(tmp_path.glob("none.*")) and not list(old.data.rglob("former-*"))
+    assert not list(old.data.rglob("former-*"))
 
 
 @pytest.mark.long

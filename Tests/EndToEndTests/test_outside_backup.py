@@ -88,7 +88,7 @@ def test_a_cluster_gets_everything_back_after_the_collector_has_run(make, outsid
     upload, part = new_upload(node, "/far/parts"), os.urandom(SIZE)
     tag = put_part(node, "/far/parts", upload, 1, part)
     path, claimed = tmp_path / "metadata.snap", outside.copies()
-    claim = snapshot("create", node, path).document["claim"]
+    claim = snapshot("create", node, path, "--without-data").document["claim"]
     report = backups.inspect(path)
     assert claims(node) == {claim} == {report["claim"]} and report["bodies"] == 1 and report["bytes"] < SIZE
     assert [(store["name"], store["bodies"], store["body_bytes"]) for store in report["outside_stores"]] == [("far", 3, 3 * SIZE)]
@@ -214,14 +214,15 @@ def test_what_fails_says_why_and_leaves_no_claim(make, outside, make_outside, tm
     path, bare, failed = tmp_path / "whole.snap", tmp_path / "bare.snap", tmp_path / "failed.snap"
     kept = {backups.create(node, path)["claim"], backups.create(node, bare, with_data=False)["claim"]}
     with outside.proxy.fault("denied", method="PUT", part="backup-", after=1):
-        assert "pass --without-claim" in snapshot("create", node, failed).err
+        assert "the claim could not be made" in snapshot("create", node, tmp_path / "refused.snap").err
     unclaimed = tmp_path / "unclaimed.snap"
     with outside.proxy.fault("down"):
         assert snapshot("create", node, unclaimed, "--with-data", "--without-claim").code == 0
     assert "claim     none" in backups.run("snapshot", "inspect", "--path", unclaimed).stdout
     (body,) = bodies(node).values()
     body.unlink()
-    assert "cannot be read" in snapshot("create", node, failed, "--with-data").err
+    assert backups.ask(node, {"path": str(failed), "skip_lost": False})[0] == 200
+    wait_until(lambda: "cannot be read" in backups.progress(node).get("error", ""), 60, lambda: backups.progress(node))
     delete(node, "/near/c")
     assert snapshot("restore", node, bare, "--yes").document["code"] == "BodiesMissing"
 

@@ -11,7 +11,8 @@ services:
         retry=10
         while :; do
           rustfs-admin metadata snapshot create --self-contained --to "$$RUSTFS_BACKUP_TO" &
-          if wait $$!; then pause=86400 retry=10; else pause=$$retry retry=$$((retry < 900 ? retry * 2 : 1800)); fi
+          # After exit code 3, an incomplete backup was written. Another attempt would only add one more.
+          if wait $$! || [ $$? = 3 ]; then pause=86400 retry=10; else pause=$$retry retry=$$((retry < 900 ? retry * 2 : 1800)); fi
           sleep $$pause &
           wait $$!
         done

@@ -9,6 +9,10 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      # After exit code 3, an incomplete backup was written. Another attempt would only add one more.
+      podFailurePolicy:
+        rules:
+          - {action: FailJob, onExitCodes: {operator: In, values: [3]}}
       template:
         metadata:
           labels: {app.kubernetes.io/name: rustfs-metadata-backup}

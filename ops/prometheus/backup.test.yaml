@@ -25,3 +25,20 @@ tests:
       - {series: 'rustfs_metadata_backup_age_seconds{job="rustfs-metadata", instance="a"}', values: 'Inf+0x14'}
     alert_rule_test:
       - {eval_time: 65m, alertname: MetadataBackupOverdue, exp_alerts: *overdue}
+  - name: an incomplete backup alerts until a good one follows
+    interval: 5m
+    input_series:
+      - {series: 'rustfs_metadata_backup_incomplete{job="rustfs-metadata", instance="a"}', values: '0 1 1 1 0'}
+      - {series: 'rustfs_metadata_backup_incomplete{job="rustfs-metadata", instance="b"}', values: '0x4'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: MetadataBackupIncomplete}
+      - eval_time: 10m
+        alertname: MetadataBackupIncomplete
+        exp_alerts:
+          - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has written an incomplete backup
+              description: >-
+                It lacks objects that cannot be read, or its claim. The log of the backup job names them.
+                See docs/operations/backup.md#incomplete-backups
+      - {eval_time: 20m, alertname: MetadataBackupIncomplete}

@@ -311,6 +311,17 @@ groups:
             Check the log of the backup job, or schedule one.
             See docs/operations/backup.md#the-last-good-backup
 
+      - alert: MetadataBackupIncomplete
+        expr: rustfs_metadata_backup_incomplete{job="rustfs-metadata"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has written an incomplete backup"
+          description: >-
+            It lacks objects that cannot be read, or its claim. The log of the backup job names them.
+            See docs/operations/backup.md#incomplete-backups
+
       - alert: MetadataAccountNearLimit
         expr: >-
           max by (job, account, resource) (

@@ -10,12 +10,13 @@ import Synchronization
 /// Writes an engine's state to files or streams, one at a time, beside whatever else the engine does.
 ///
 /// ```
-///   checkpoint (links) ─► claim ─► check the records ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
+///   checkpoint ─► claim ─► copy the live records ─► check them ─► header, files and bodies, at a rate ─► sync ─► read it back ─► name
 /// ```
 ///
 /// A file gets its name only when it has passed the checks of a restore. What blocks runs on a thread of its own and of low priority.
 /// A stream is not read back. It gets its end last, when nothing else can fail.
 /// Bodies that belong in the file are kept until they are copied, whatever is deleted meanwhile.
+/// The header lists the bodies, so after one that cannot be read the backup starts again, and first finds all such bodies.
 /// A failure leaves nothing; a crash may leave `<path>.….partial` and a claim, which can be removed.
 package final class BackupExporter: Sendable {
     private enum Destination: Sendable {
@@ -31,6 +32,9 @@ package final class BackupExporter: Sendable {
         var progress: BackupProgress?
         var task: Task<Result<BackupFile, BackupError>, Never>?
         var isClosed = false
+        /// The last backup has met a body that cannot be read.
+        var expectsLoss = false
+        var incompleteIndex: UInt64?
     }
 
     private let source: BackupSource
@@ -54,6 +58,9 @@ package final class BackupExporter: Sendable {
 
     /// Of the export that began last; nil: none has.
     package var progress: BackupProgress? { state.withLock { $0.progress } }
+
+    /// The last log entry in the newest backup that lacked unreadable objects or was refused its claim.
+    package var incompleteIndex: UInt64? { state.withLock { $0.incompleteIndex } }
 
     /// Makes a backup, and returns when it is durable under its name.
     package func create(_ request: BackupRequest) async throws(BackupError) -> BackupFile {
@@ -147,10 +154,16 @@ package final class BackupExporter: Sendable {
     ) async -> Result<BackupFile, BackupError> {
         logger.info(
             "Writing a snapshot file", metadata: ["path": "\(request.path)", "with_data": "\(request.withData)"])
-        let result: Result<BackupFile, BackupError>
-        do throws(BackupError) {
-            result = .success(try await export(request, to: destination, threads))
-        } catch { result = .failure(error) }
+        let surveys = request.withData && !request.failsOnLoss && (request.skipsLost || state.withLock { $0.expectsLoss })
+        var result = await attempt(request, surveying: surveys, to: destination, threads)
+        if case .failure(let error) = result, error.isOfBody, !surveys, !request.failsOnLoss {
+            logger.warning("A body cannot be read, so the snapshot must start again", metadata: ["error": "\(error)"])
+            if destination.sink == nil {
+                result = await attempt(request, surveying: true, to: destination, threads)
+            } else {
+                change { $0.isRepeatable = true }
+            }
+        }
         if case .success(let file) = result, let record {
             do { try await record(file) } catch {
                 logger.warning("The snapshot was not recorded as the last good backup", metadata: ["error": "\(error)"])
@@ -160,12 +173,29 @@ package final class BackupExporter: Sendable {
         return result
     }
 
+    private func attempt(
+        _ request: BackupRequest, surveying surveys: Bool, to destination: Destination, _ threads: NIOThreadPool
+    ) async -> Result<BackupFile, BackupError> {
+        do throws(BackupError) {
+            let file = try await export(request, surveying: surveys, to: destination, threads)
+            state.withLock { state in
+                if request.withData { state.expectsLoss = !file.lost.isEmpty }
+                if state.progress?.isIncomplete == true { state.incompleteIndex = file.header.index }
+            }
+            return .success(file)
+        } catch {
+            if error.isOfBody { state.withLock { $0.expectsLoss = true } }
+            return .failure(error)
+        }
+    }
+
     private func report(_ result: Result<BackupFile, BackupError>, _ request: BackupRequest) {
         switch result {
         case .success(let file):
             change { progress in
                 progress.state = .done(id: file.end.id)
                 progress.lost = file.lost
+                progress.shortfall = file.shortfall
                 progress.claim = file.header.outside?.claim
             }
             if !file.lost.isEmpty {
@@ -195,7 +225,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func export(
-        _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool
+        _ request: BackupRequest, surveying surveys: Bool, to destination: Destination, _ threads: NIOThreadPool
     ) async throws(BackupError) -> BackupFile {
         var (exported, reservation) = try await makeCheckpoint(request, threads)
         defer { source.bodies.lifetimes.unreserve(reservation, through: nil) }
@@ -207,26 +237,29 @@ package final class BackupExporter: Sendable {
                     try exported.refuseUpload(marked: mark)
                 }
             }
-            let (snapshot, created) = (exported.snapshot, clock())
-            claim = try await BackupError.blocking(on: threads) { [source] () throws(BackupError) -> StateClaim? in
+            let created = clock()
+            claim = try await BackupError.blocking(on: threads) { [source, exported] () throws(BackupError) -> StateClaim? in
                 guard let outside = source.outside, !request.skipsClaim else { return nil }
                 let node: UInt64? = request.isSelfContained ? source.bodies.makeBodyID().origin >> 48 : nil
-                return try StateClaim.of(snapshot, created: created, whileRunningOn: node, outside.settings)
+                return try StateClaim.of(exported.snapshot, created: created, whileRunningOn: node, outside.settings)
             }
-            let skipsLost = request.withData && request.skipsLost
-            let lostStores = try await claim?.take(skipsLost: skipsLost) ?? []
+            let (lostStores, refusal) = try await take(claim, for: request)
             claim = claim?.omitting(lostStores)
-            await claim?.dropLeftovers(logger)
-            var lost: [LostObject] = []
-            let bodies = skipsLost ? try await lostBodies(of: exported, in: lostStores, request, threads) : []
-            if !bodies.isEmpty {
-                (exported, lost) = try await BackupError.blocking(on: threads) { [exported] () throws(BackupError) in
-                    try exported.givingUp(bodies)
+            if refusal == nil { await claim?.dropLeftovers(logger) }
+            var lost = try await keepLiveRecords(of: &exported, request, threads)
+            let bodies = surveys ? try await lostBodies(of: exported, in: lostStores, request, threads) : []
+            if !bodies.isEmpty || !lost.isEmpty {
+                (exported, lost) = try await BackupError.blocking(on: threads) { [exported, lost] () throws(BackupError) in
+                    try exported.givingUp(bodies, and: lost)
                 }
             }
-            let lasting = request.isSelfContained ? nil : claim?.name
+            // A self-contained file has the bodies themselves, and the horizon keeps deleted ones for `keep_days` meanwhile.
+            let missingClaim = request.isSelfContained ? nil : refusal
+            change { $0.isIncomplete = !lost.isEmpty || missingClaim != nil }
+            let lasting = request.isSelfContained || refusal != nil ? nil : claim?.name
             var file = try await write(exported, request, reservation, claim: lasting, to: destination, threads)
             file.lost = lost
+            file.shortfall = Self.shortfall(lostCount: request.skipsLost ? 0 : lost.count, missingClaim: missingClaim)
             result = .success(file)
         } catch { result = .failure(error) }
         if (try? result.get())?.header.outside?.claim == nil {
@@ -239,6 +272,36 @@ package final class BackupExporter: Sendable {
         // The claim stays even if this fails, because the receiver may have got the whole backup.
         if let sink = destination.sink { try await BackupEncoder.send(file.end.encode(), to: sink) }
         return file
+    }
+
+    private static func shortfall(lostCount: Int, missingClaim: BackupError?) -> String? {
+        var sentences: [String] = []
+        if lostCount > 0 { sentences.append("It lacks the objects that cannot be read (\(lostCount) in all).") }
+        if let missingClaim { sentences.append("Its outside bodies may be deleted after keep_days: \(missingClaim)") }
+        return sentences.isEmpty ? nil : "The snapshot was written, but is incomplete. \(sentences.joined(separator: " "))"
+    }
+
+    /// A store that refuses the claim may still hold every body, so the backup goes on.
+    private func take(
+        _ claim: StateClaim?, for request: BackupRequest
+    ) async throws(BackupError) -> (lostStores: Set<String>, refusal: BackupError?) {
+        guard let claim else { return ([], nil) }
+        do throws(BackupError) { return (try await claim.take(skipsLost: request.withData && request.skipsLost), nil) } catch {
+            if Task.isCancelled || request.failsOnLoss && !request.isSelfContained { throw error }
+            logger.warning("The snapshot goes on without a claim", metadata: ["error": "\(error)"])
+            return ([], error)
+        }
+    }
+
+    /// Replaces the checkpoint with a store that has nothing but its records. - Returns: the small objects that cannot be read.
+    private func keepLiveRecords(
+        of exported: inout ExportedState, _ request: BackupRequest, _ threads: NIOThreadPool
+    ) async throws(BackupError) -> [LostObject] {
+        let checkpoint = exported
+        let (copy, damaged) = try await LiveRecordCopy.make(of: checkpoint, request, source, threads)
+        exported = copy
+        _ = await threads.runBlocking { checkpoint.remove() }
+        return damaged
     }
 
     /// No body is deleted from before the checkpoint until those that belong in the file are reserved.
@@ -263,25 +326,20 @@ package final class BackupExporter: Sendable {
     private func lostBodies(
         of exported: ExportedState, in lostStores: Set<String>, _ request: BackupRequest, _ threads: NIOThreadPool
     ) async throws(BackupError) -> Set<BodyID> {
-        let pace = ByteRateLimiter(request)
         var lost = try await BackupError.blocking(on: threads) { () throws(BackupError) in
             try StoredReferences.ids(inStores: lostStores, of: exported.snapshot)
         }
         var inBase = BodyInventory.Cursor(request.base?.inventory)
         for id in lost.sorted() where inBase.contains(id) { lost.remove(id) }
-        try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
-            if lost.contains(body.id) { return }
-            do throws(BackupError) {
-                try await source.read(body, from: copy, chunkByteCount: BackupEncoder.chunkByteCount) {
-                    bytes, _ async throws(BackupError) in
-                    try await pace.spendOrStop(bytes.count)
-                }
-            } catch {
-                guard case .body = error else { throw error }
-                lost.insert(body.id)
-            }
+        let outside = try await BackupError.blocking(on: threads) { () throws(BackupError) -> OutsideState? in
+            try BackupError.reading(exported.snapshot) { state throws(MetadataReadError) in try state.outsideState() }
         }
-        return lost
+        var survey = BodySurvey(request, from: source, outside: outside, lost: lost)
+        try await forEachBody(of: exported, request, threads) { body, copy async throws(BackupError) in
+            try await survey.add(body, from: copy)
+        }
+        try await survey.finish()
+        return survey.lost
     }
 
     /// Runs a check on the thread. It may take long, so a server that stops does not wait for its end.

@@ -13,14 +13,18 @@ package struct BackupRequest: Hashable, Sendable {
     package var base: BackupBase?
     /// A value in the user metadata of the S3 upload that receives the backup.
     package var uploadMark: String?
-    /// With data: objects whose bodies are missing or damaged are left out, instead of failing the backup.
+    /// Objects whose bodies are missing or damaged are expected, so leaving them out is no `BackupFile.shortfall`.
     package var skipsLost = false
+    /// Writes no file instead of an incomplete one.
+    package var failsOnLoss = false
     /// Works while an outside store is down, but the file is usable only until the horizon passes it.
     package var skipsClaim = false
     /// Bytes written in a second, at most.
     package var bytesPerSecond: UInt64 = 32 << 20
     /// What the file must leave free on its disk.
     package var spareByteCount: UInt64 = 0
+    /// The engine's reserve. The temporary copy of the records leaves three times as much free.
+    package var reservedByteCount: UInt64 = 256 << 20
 
     package init(path: String, withData: Bool) {
         self.path = path
@@ -46,8 +50,14 @@ package struct BackupProgress: Sendable {
     package var fileByteCount: UInt64 = 0
     /// Stored bodies that the state names, and that a backup without data does not have.
     package var omittedBodyCount: UInt64 = 0
-    /// What `skipsLost` has left out, once the backup is done.
+    /// It lacks objects that cannot be read, or a claim that was refused. Known before the first byte is written.
+    package var isIncomplete = false
+    /// What was left out, once the backup is done.
     package var lost: [LostObject] = []
+    /// As in `BackupFile`, once the backup is done.
+    package var shortfall: String?
+    /// The stream broke off at a body that cannot be read, and the next backup will leave that out.
+    package var isRepeatable = false
     /// The file's claim on outside bodies, once the backup is done.
     package var claim: String?
 
@@ -57,6 +67,11 @@ package struct BackupProgress: Sendable {
 extension ByteRateLimiter {
     /// A backup does not make up for lost time, so that a slow disk is not hurried afterwards.
     convenience init(_ request: BackupRequest) { self.init(bytesPerSecond: max(1, request.bytesPerSecond), catchesUp: false) }
+
+    /// For a pass that comes before the first byte of the file, and adds a quarter to the time.
+    convenience init(preparing request: BackupRequest) {
+        self.init(bytesPerSecond: 4 * min(max(1, request.bytesPerSecond), .max / 4), catchesUp: false)
+    }
 
     func spendOrStop(_ byteCount: Int) async throws(BackupError) {
         do { try await spend(byteCount) } catch { throw .stopped }

@@ -19,13 +19,21 @@ package struct ExportedState: Sendable {
 
     /// Blocks.
     init(_ source: BackupSource) throws(BackupError) {
-        directory = ExportedCheckpoints.makePath(in: source.keyValuePath)
-        fileSystem = source.fileSystem
         let live: RocksDBStore
         do throws(EngineError) { live = try source.store() } catch { throw .stopped }
+        try self.init(of: live, source, mayStallWrites: false)
+    }
+
+    /// A checkpoint of any store, beside the live one. Blocks.
+    init(of original: RocksDBStore, _ source: BackupSource, mayStallWrites: Bool) throws(BackupError) {
+        directory = ExportedCheckpoints.makePath(in: source.keyValuePath)
+        fileSystem = source.fileSystem
         do throws(BackupError) {
             let directory = directory
-            try BackupError.store { () throws(KeyValueStoreError) in try live.createCheckpoint(at: directory) }
+            try BackupError.store { () throws(KeyValueStoreError) in
+                if mayStallWrites { return try original.createCheckpointAtOnce(at: directory) }
+                try original.createCheckpoint(at: directory)
+            }
             store = try Self.open(directory, cacheByteCount: Self.exportCacheByteCount)
             snapshot = store.makeSnapshot()
         } catch {
@@ -77,22 +85,25 @@ package struct ExportedState: Sendable {
         snapshot = store.makeSnapshot()
     }
 
-    /// Removes the objects that need one of the bodies from the checkpoint. The live store is not affected: the files that the two share
-    /// are never written again. Blocks.
+    /// Removes the damaged objects, and those that need one of the bodies. The live store is not affected. Blocks.
     ///
     /// - Returns: the state that is in the directory now. This one is closed.
-    func givingUp(_ bodies: Set<BodyID>) throws(BackupError) -> (state: ExportedState, lost: [LostObject]) {
+    func givingUp(_ bodies: Set<BodyID>, and damaged: [LostObject]) throws(BackupError) -> (ExportedState, [LostObject]) {
         store.close()
-        let lost = try Self.giveUp(bodies, at: directory)
+        let lost = try Self.giveUp(bodies, and: damaged, at: directory)
         return (try ExportedState(reopening: self), lost)
     }
 
-    private static func giveUp(_ bodies: Set<BodyID>, at path: String) throws(BackupError) -> [LostObject] {
+    private static func giveUp(_ bodies: Set<BodyID>, and damaged: [LostObject], at path: String) throws(BackupError)
+        -> [LostObject]
+    {
         let store = try open(path, cacheByteCount: exportCacheByteCount, isWritable: true)
         defer { store.close() }
-        let lost = try BackupError.reading(store.makeSnapshot()) { state throws(MetadataReadError) in
+        let needing = try BackupError.reading(store.makeSnapshot()) { state throws(MetadataReadError) in
             try state.objects(needing: bodies)
         }
+        let known = Set(damaged)
+        let lost = damaged + needing.filter { !known.contains($0) }
         try BackupError.records { () throws(MetadataStoreFailure) in
             try StateAmendment.apply(lost.map(StateAmendment.giveUp) + [.finishPartTasks], to: store)
         }

@@ -9,6 +9,8 @@ package struct BackupFile: Hashable, Sendable {
     package let end: BackupEnd
     /// What was given up when the file was written or restored just now. The file itself does not record it.
     package var lost: [LostObject] = []
+    /// The file was written just now, and lacks objects or a claim that its request did not give up. For the operator.
+    package var shortfall: String?
     /// If the file was restored just now.
     package var findings = RestoreFindings()
     /// The file was restored just now, and has lifecycle rules.

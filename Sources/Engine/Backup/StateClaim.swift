@@ -69,9 +69,8 @@ struct StateClaim: Sendable {
                 }
             } catch {
                 if Task.isCancelled { throw .stopped }
-                let purpose = suffix.isEmpty ? "For a short-lived backup" : "If the store can still be read"
                 throw .outsideStore(
-                    reason: "the claim could not be made: \(error.detail). \(purpose), pass --without-claim")
+                    reason: "the claim could not be made: \(error.detail). A backup with --self-contained needs none")
             }
             if let refusal { throw refusal }
         }

@@ -1,6 +1,6 @@
 /// The reason why a call failed.
 ///
-/// A call that fails has changed nothing, unless ``isOutcomeUnknown`` is true.
+/// A call that fails has changed nothing, unless ``isOutcomeUnknown`` is true or it has written an incomplete snapshot.
 ///
 /// ```swift
 /// do {
@@ -106,6 +106,8 @@ public struct MetadataError: Error, Sendable, Hashable, CustomStringConvertible 
     public var stepIndex: Int?
     /// After a failed condition, the object's ``Object/revision``, or 0 if it does not exist.
     public var currentRevision: UInt64?
+    /// If not empty, a snapshot was written all the same, and has everything but these objects, which cannot be read.
+    public var skippedObjects: [Snapshot.SkippedObject] = []
 
     /// Whether the write may have taken effect. If so, read the object to find out, or retry with a condition.
     public var isOutcomeUnknown: Bool { code == .outcomeUnknown }

@@ -1,4 +1,5 @@
 import AdminDocuments
+import Backup
 import Engines
 import HTTP1Server
 import KeyValueStore
@@ -34,9 +35,14 @@ extension AdministeredNode {
     }
 
     private func backupSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {
-        let age: Double = try lastBackup(in: reader).map { Double($0.ageSeconds) } ?? .infinity
+        let last = try lastBackup(in: reader)
+        let age: Double = last.map { Double($0.ageSeconds) } ?? .infinity
         let help = "The age of the last good backup, or +Inf if there is none."
-        return [.gauge("backup_age_seconds", help, age)]
+        let incomplete: Int = (exporter.incompleteIndex ?? 0) > (last?.index ?? 0) ? 1 : 0
+        return [
+            .gauge("backup_age_seconds", help, age),
+            .gauge("backup_incomplete", "1 if this node has written an incomplete backup since the last good one.", incomplete),
+        ]
     }
 
     private func accountSamples(_ reader: Reader) throws(MetadataReadError) -> [MetricSample] {

@@ -30,12 +30,13 @@ struct SnapshotRequests: SnapshotAdministration {
     func start(
         _ request: SnapshotFileRequest, base: [UInt8] = [], uploadMark: String? = nil, sink: BackupSink? = nil
     ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
-        let (settings, withData) = (node.configuration, request.withData ?? false)
+        let (settings, withData) = (node.configuration, request.withData ?? true)
         var backup: BackupRequest =
             request.path.map { BackupRequest(path: $0, withData: withData) }
             ?? BackupRequest.inDataDirectory(
                 settings.dataDirectory, reservedByteCount: settings.storage.reservedBytes, withData: withData)
-        backup.skipsLost = request.skipLost ?? false
+        (backup.skipsLost, backup.failsOnLoss) = (request.skipLost == true, request.skipLost == false)
+        backup.reservedByteCount = UInt64(settings.storage.reservedBytes)
         backup.skipsClaim = request.withoutClaim ?? false
         backup.isSelfContained = request.selfContained ?? false
         backup.uploadMark = uploadMark
@@ -135,11 +136,14 @@ extension SnapshotExportDocument {
         case .done(let name): (state, done, id) = (.done, progress.fileByteCount, name)
         case .failed(let error): (state, failure) = (.failed, "\(error)")
         }
+        // A program that checks only the state must not take an incomplete file for a good one.
+        if let shortfall = progress.shortfall { (state, failure) = (.failed, shortfall) }
         self.init(
             path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
             bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
         if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
         claim = progress.claim
+        if progress.isRepeatable { repeatable = true }
         if !progress.lost.isEmpty { lostCount = progress.lost.count }
     }
 }

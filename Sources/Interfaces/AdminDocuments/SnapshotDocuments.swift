@@ -10,13 +10,13 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
 
     /// Absolute, of a file that is not there yet. Nil: a new one in the data directory.
     package var path: String?
-    /// Bodies of objects above 128 KiB, too.
+    /// Bodies of objects above 128 KiB, too. Nil: true.
     package var withData: Bool?
     /// MiB written in a second, at most.
     package var rateMib: UInt64?
     /// Nil: `linearizable`.
     package var consistency: Consistency?
-    /// With data: leave out the objects whose bodies are missing or damaged, instead of failing.
+    /// For objects that cannot be read. Nil: leave them out, and report a failure. True: that is no failure. False: write no file.
     package var skipLost: Bool?
     /// Take no claim on the bodies in outside stores.
     package var withoutClaim: Bool?
@@ -38,6 +38,9 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
         case running, done, failed
     }
 
+    /// Marks a download that lacks unreadable objects, or whose claim was refused.
+    package static let incompleteHeader = "Snapshot-Incomplete"
+
     package var path: String
     package var withData: Bool
     package var state: State
@@ -50,11 +53,13 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
     package var id: String?
     /// Keeps the file's bodies in outside stores. Nil until the file is whole, and if it has none there.
     package var claim: String?
-    /// Why it failed.
+    /// Why it failed. With an `id`, the file exists, but is incomplete.
     package var error: String?
+    /// True if a download broke off at a body that cannot be read. The next one leaves that out.
+    package var repeatable: Bool?
     /// Large bodies that a file without data lacks; nil: none.
     package var bodiesOmitted: UInt64?
-    /// Objects that `skip_lost` has left out; nil: none.
+    /// Objects that were left out because they cannot be read; nil: none.
     package var lostCount: Int?
     /// Some of them, from `lost_from` on. Never in the status, which anybody may read.
     package var lost: [LostObjectDocument]?

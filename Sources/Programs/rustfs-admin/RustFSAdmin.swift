@@ -11,7 +11,7 @@ struct RustFSAdmin: AsyncParsableCommand {
         abstract: "Administer a rustfs-metadata cluster.",
         discussion: """
             Exit codes: 0 success, 1 request rejected, failed check or bad snapshot file, 2 outcome unknown, \
-            3 migrated with lost permissions, 64 invalid command line or request, 66 unreadable file, 69 no node available, \
+            3 incomplete snapshot or migration, 64 invalid command line or request, 66 unreadable file, 69 no node available, \
             70 invalid response, 77 permission denied.
 
             docs/operations/admin.md shows how to use each command.

@@ -7,13 +7,17 @@ import WebRequests
 
 /// Receives a snapshot from the first node that sends one, checks it on the way, and stores it.
 struct SnapshotDownload {
-    /// A node checks all records, and with --skip-lost all bodies, before it sends anything.
+    /// A node checks all records, and all bodies if it expects a loss, before it sends anything.
     private static let startSeconds = 24 * 3600
     private static let silenceSeconds: Int64 = 600
 
     private let all: AdminClient
     /// The one that sends the snapshot, once that is known.
     private(set) var node: AdminClient
+    /// The snapshot lacks objects that cannot be read, or its claim was refused.
+    private(set) var isIncomplete = false
+    /// The download broke off at a body that `node` will leave out next time.
+    private(set) var isRepeatable = false
     private var output: any SnapshotOutput
     private var check = BackupStreamCheck(name: "The download")
 
@@ -63,7 +67,7 @@ struct SnapshotDownload {
     }
 
     private mutating func open(_ query: String, _ base: [UInt8]?) async throws -> WebClient.Exchange {
-        var found: (exchange: WebClient.Exchange, endpoint: Endpoint)?
+        var found: (exchange: WebClient.Exchange, endpoint: Endpoint, isIncomplete: Bool)?
         _ = try await all.ask(
             .POST, "/metadata/snapshots/download?\(query)", seconds: Self.startSeconds, isRepeatable: true
         ) { (endpoint, request) async throws(WebFailure) in
@@ -73,15 +77,16 @@ struct SnapshotDownload {
             let exchange = try await request.begin()
             let head = try await exchange.cancellable { () async throws(WebFailure) in try await exchange.answer() }
             guard head.status == .ok else { return try await request.answer(after: head, of: exchange) }
-            found = (exchange, endpoint)
+            found = (exchange, endpoint, head.headers.contains(name: SnapshotExportDocument.incompleteHeader))
             return nil
         }
         guard let found else { preconditionFailure("`ask` returns only after the status 200") }
         node = AdminClient(endpoints: [found.endpoint], token: all.token, tls: all.tls)
+        isIncomplete = found.isIncomplete
         return found.exchange
     }
 
-    private func next(of exchange: WebClient.Exchange) async throws -> [UInt8]? {
+    private mutating func next(of exchange: WebClient.Exchange) async throws -> [UInt8]? {
         try Task.checkCancellation()
         let timer = exchange.startTimer(seconds: Self.silenceSeconds)
         defer { timer.cancel() }
@@ -91,7 +96,9 @@ struct SnapshotDownload {
         } catch {
             try Task.checkCancellation()
             // A response that has begun cannot say why it fails.
-            let reason = await progress()?.error ?? "\(error)"
+            let export = await progress()
+            isRepeatable = export?.repeatable == true
+            let reason = export?.error ?? "\(error)"
             throw AdminFailure.transferFailed("The download broke off, and the snapshot was not stored: \(reason)")
         }
     }

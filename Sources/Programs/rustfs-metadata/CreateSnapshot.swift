@@ -21,8 +21,10 @@ struct CreateSnapshot: AsyncParsableCommand {
             cluster's member includes its whole log and has no claim: see docs/operations/lost-writes.md. To back up a running \
             server, use `rustfs-admin metadata snapshot create`.
 
-            Exit codes: 0 written, 1 failed, 64 invalid command line, 78 invalid configuration.
+            Exit codes: 0 written, 1 failed, 3 written but incomplete, 64 invalid command line, 78 invalid configuration.
             """)
+
+    private static let incomplete = ExitCode(3)
 
     @Option(help: ArgumentHelp("The new file. It must not exist.", valueName: "file.snap"))
     var path: String
@@ -33,8 +35,11 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Configuration file (YAML) of the node.", valueName: "file"))
     var config: String?
 
-    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores.")
+    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores. This is the default.")
     var withData = false
+
+    @Flag(help: "Leave those bodies out.")
+    var withoutData = false
 
     @Flag(help: "For a single node: include all bodies, also those in outside stores.")
     var selfContained = false
@@ -42,7 +47,7 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
-    @Flag(help: "With --with-data: list the objects whose bodies are missing or damaged, and save the rest.")
+    @Flag(help: "Exit with 0 although objects are left out because they cannot be read.")
     var skipLost = false
 
     @Option(
@@ -52,13 +57,15 @@ struct CreateSnapshot: AsyncParsableCommand {
     var setAside: String?
 
     func validate() throws {
-        if skipLost, !withData, !selfContained { throw ValidationError("--skip-lost needs --with-data") }
+        if withoutData, withData || selfContained || skipLost {
+            throw ValidationError("--without-data cannot be combined with --with-data, --self-contained or --skip-lost.")
+        }
     }
 
     private var program: String { "rustfs-metadata \(Version.ofBuild)" }
 
     private var request: BackupRequest {
-        var request = BackupRequest(path: AbsolutePath.of(path), withData: withData || selfContained)
+        var request = BackupRequest(path: AbsolutePath.of(path), withData: !withoutData)
         request.isSelfContained = selfContained
         (request.skipsClaim, request.skipsLost) = (withoutClaim, skipLost)
         // A running node shares the disks.
@@ -68,16 +75,21 @@ struct CreateSnapshot: AsyncParsableCommand {
 
     mutating func run() async throws {
         let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
+        let shortfall: String?
         do {
             let (file, notes) = try await write(settings)
             OfflineAudit.write("create-snapshot", directory: dataDir, target: "path=\(AbsolutePath.of(path))")
             for line in BackupReport(file, isVerified: true).lines { print(line) }
             for object in file.lost { print(LostObjectDocument(object).line) }
             for note in notes { print(note) }
+            shortfall = file.shortfall
         } catch {
             LineWriter.standardError.write("rustfs-metadata: \(error)")
             throw ExitCode.cannotRun
         }
+        guard let shortfall else { return }
+        LineWriter.standardError.write("rustfs-metadata: \(shortfall)")
+        throw Self.incomplete
     }
 
     private func write(_ settings: ServerConfiguration) async throws -> (file: BackupFile, notes: [String]) {

@@ -4,7 +4,7 @@ import MetadataState
 
 /// A file that contains the state of an engine.
 public struct Snapshot: Sendable, Hashable {
-    /// An object that a restore has skipped, because its body is missing everywhere.
+    /// An object that a snapshot or a restore has skipped, because its body cannot be read anywhere.
     public struct SkippedObject: Sendable, Hashable {
         public var bucket: String
         public var key: String
@@ -49,7 +49,9 @@ extension MetadataEngine {
     ///   - path: A path that ends in `.snap`. The directory must exist, and the file must not.
     ///   - withBodies: Includes bodies over 128 KiB. Without them, the file can restore only a cluster that still has them.
     /// - Throws: ``MetadataError/Code/busy`` while another snapshot is being written, ``MetadataError/Code/noSpace``, or
-    ///   ``MetadataError/Code/invalidArgument`` if the path is unsuitable.
+    ///   ``MetadataError/Code/invalidArgument`` if the path is unsuitable. If objects cannot be read, it saves the rest and throws
+    ///   ``MetadataError/Code/corruption`` with ``MetadataError/skippedObjects``. If an outside store refuses the claim, it saves
+    ///   the file without one and throws ``MetadataError/Code/unavailable``. The message names the file in both cases.
     public func createSnapshot(at path: String, withBodies: Bool = true) async throws(MetadataError) -> Snapshot {
         try await writeSnapshot(BackupRequest(path: AbsolutePath.of(path), withData: withBodies))
     }
@@ -62,7 +64,14 @@ extension MetadataEngine {
 
     private func writeSnapshot(_ request: BackupRequest) async throws(MetadataError) -> Snapshot {
         try await administering { () async throws(AdministrationError) in try await administrator.awaitStateForBackup() }
-        do throws(BackupError) { return Snapshot(try await core.exporter.create(request)) } catch { throw MetadataError(error) }
+        var request = request
+        request.reservedByteCount = UInt64(core.reservedByteCount)
+        let file: BackupFile
+        do throws(BackupError) { file = try await core.exporter.create(request) } catch { throw MetadataError(error) }
+        guard let shortfall = file.shortfall else { return Snapshot(file) }
+        var error = MetadataError(file.lost.isEmpty ? .unavailable : .corruption, "\(file.path): \(shortfall)")
+        error.skippedObjects = file.lost.map { Snapshot.SkippedObject($0) }
+        throw error
     }
 
     /// Drops the ``Snapshot/claim`` of a snapshot that you no longer need, so that its bodies in outside stores can be deleted.

@@ -30,7 +30,7 @@ extension AdminRoute {
         request.withoutClaim = try fields.flag("without_claim")
         request.selfContained = try fields.flag("self_contained")
         if request.selfContained == true { request.withData = true }
-        if request.skipLost == true, request.withData != true {
+        if request.skipLost == true, request.withData == false {
             throw .malformed("skip_lost needs with_data, because no bodies are read without it.")
         }
         return AdminJSON.encode(try await call.snapshots.begin(request))

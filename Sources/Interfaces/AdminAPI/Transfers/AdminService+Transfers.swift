@@ -75,7 +75,7 @@ extension AdminService {
         var options = SnapshotFileRequest(
             path: "download", withData: call.query["with_data"] == nil ? true : try call.flag("with_data"),
             rateMib: try call.number("rate_mib", in: 1...100_000), consistency: consistency,
-            skipLost: try call.flag("skip_lost"))
+            skipLost: call.query["skip_lost"] == nil ? nil : try call.flag("skip_lost"))
         (options.withoutClaim, options.selfContained) = (try call.flag("without_claim"), try call.flag("self_contained"))
         let base = try await Self.body(of: request, upTo: BackupBase.byteCountMax)
         if options.withData == false, options.skipLost == true || options.selfContained == true || !base.isEmpty {
@@ -93,9 +93,9 @@ extension AdminService {
                 throw error
             }
         }
-        return HTTPResponse(
-            status: .ok, headers: ["Content-Type": "application/octet-stream", "Cache-Control": "no-store"], body: body,
-            closesConnection: true)
+        var headers: HTTPResponseHeaders = ["Content-Type": "application/octet-stream", "Cache-Control": "no-store"]
+        if export.isIncomplete { headers.add(name: SnapshotExportDocument.incompleteHeader, value: "true") }
+        return HTTPResponse(status: .ok, headers: headers, body: body, closesConnection: true)
     }
 
     private func upload(_ request: HTTPRequest, _ call: AdminCall) async throws(AdminError) -> HTTPResponse {

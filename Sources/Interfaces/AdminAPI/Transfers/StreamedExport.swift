@@ -6,6 +6,7 @@ import NIOCore
 /// Passes an export to a response, piece by piece. The export ends when this is released, even if no response began.
 final class StreamedExport: Sendable {
     let byteCount: UInt64
+    let isIncomplete: Bool
     private let first: [UInt8]
     private let pieces: AsyncStream<[UInt8]>
     /// Each one lets the exporter continue after a piece.
@@ -29,12 +30,13 @@ final class StreamedExport: Sendable {
             _ = await task.value
             giving.finish()
         }
-        guard let first = await pieces.nextElement(), let byteCount = node.exporter.progress?.fileByteCount else {
+        guard let first = await pieces.nextElement(), let progress = node.exporter.progress else {
             task.cancel()
             if !Task.isCancelled, case .failure(let error) = await task.value { throw AdminError(error) }
             throw .transferBroken
         }
-        (self.byteCount, self.first, self.pieces, self.turns, self.task) = (byteCount, first, pieces, turns, task)
+        (byteCount, isIncomplete) = (progress.fileByteCount, progress.isIncomplete)
+        (self.first, self.pieces, self.turns, self.task) = (first, pieces, turns, task)
         record = { downloads.add($0, mayLag: options.consistency == .eventual) }
     }
 

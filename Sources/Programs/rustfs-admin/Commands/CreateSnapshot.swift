@@ -17,7 +17,12 @@ struct CreateSnapshot: AdminCommand {
             The snapshot includes every write that was acknowledged before the command. A cluster without a leader cannot \
             guarantee that and rejects the request. With --consistency eventual, the node writes its local state, which may \
             lack the latest writes.
+
+            Objects that cannot be read are listed and left out. The exit code is 3 if the file was written without them, or \
+            without the claim that an outside store has refused.
             """)
+
+    private static let incomplete = ExitCode(3)
 
     @OptionGroup var connection: ConnectionOptions
 
@@ -30,10 +35,10 @@ struct CreateSnapshot: AdminCommand {
     @Option(help: ArgumentHelp("Absolute path of a new file on the node's machine.", valueName: "file.snap"))
     var path: String?
 
-    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores. This is the default with --to.")
+    @Flag(help: "Include the bodies of objects above 128 KiB, except those in outside stores. This is the default.")
     var withData = false
 
-    @Flag(help: "Leave those bodies out. This is the default without --to.")
+    @Flag(help: "Leave those bodies out.")
     var withoutData = false
 
     @Flag(help: "Include all bodies, also those in outside stores.")
@@ -42,13 +47,13 @@ struct CreateSnapshot: AdminCommand {
     @Option(help: ArgumentHelp("With --to: leave out the bodies that this full snapshot has.", valueName: "location"))
     var base: String?
 
-    @Flag(help: "Read all of the base first, and fail if it is damaged.")
-    var verifyBase = false
+    @Flag(inversion: .prefixedNo, help: "Read all of the base first, and fail if it is damaged. This is the default.")
+    var verifyBase: Bool?
 
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
-    @Flag(help: "With data: leave out the objects whose bodies are missing or damaged, and list them.")
+    @Flag(help: "Exit with 0 although objects are left out because they cannot be read.")
     var skipLost = false
 
     @Option(help: ArgumentHelp("Limit the write rate to this many MiB per second.", valueName: "MiB"))
@@ -64,12 +69,12 @@ struct CreateSnapshot: AdminCommand {
         help: ArgumentHelp("Minimum size of an upload's parts. Above 8, they are buffered in $TMPDIR.", valueName: "MiB"))
     var partMib = 8
 
-    private var hasData: Bool { withData || selfContained || to != nil && !withoutData }
+    private var hasData: Bool { !withoutData }
 
     func validate() throws {
         guard to == nil || path == nil else { throw ValidationError("Specify either --to or --path, not both.") }
         if base != nil, to == nil { throw ValidationError("--base needs --to.") }
-        if verifyBase, base == nil { throw ValidationError("--verify-base needs --base.") }
+        if verifyBase == true, base == nil { throw ValidationError("--verify-base needs --base.") }
         if withoutData, withData || selfContained || base != nil {
             throw ValidationError("--without-data cannot be combined with --with-data, --self-contained or --base.")
         }
@@ -84,7 +89,7 @@ struct CreateSnapshot: AdminCommand {
     }
 
     func carryOut(with client: AdminClient) async throws(AdminFailure) {
-        if skipLost, !hasData { throw .usage("--skip-lost needs --with-data, because no bodies are read without it.") }
+        if skipLost, !hasData { throw .usage("--skip-lost cannot be combined with --without-data, which reads no bodies.") }
         guard let to else { return try await write(on: client.firstNode) }
         do {
             try await interruptible(seconds: connection.timeout) { try await download(to, from: client) }
@@ -98,34 +103,58 @@ struct CreateSnapshot: AdminCommand {
             let meter = TransferMeter()
             defer { meter.clear() }
             let input = try await SnapshotInput(SnapshotLocation(base), s3: s3, meter: meter)
-            known = try await input.readAsBase(verifying: verifyBase).encode()
+            known = try await input.readAsBase(verifying: verifyBase ?? true).encode()
         }
-        var query = "with_data=\(hasData)&self_contained=\(selfContained)&skip_lost=\(skipLost)"
+        var query = "with_data=\(hasData)&self_contained=\(selfContained)"
         query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
         if let rateMib { query += "&rate_mib=\(rateMib)" }
-        let output = try await location.makeOutput(s3: s3, partByteCount: partMib << 20)
-        if let mark = output.uploadMark { query += "&upload_mark=\(mark)" }
-        var download = SnapshotDownload(from: client, to: output)
-        let file = try await download.run(query: query, base: known)
+        // A pipe cannot start again, so the node must find the unreadable bodies first.
+        let surveys = skipLost || hasData && location == .standard
+        if surveys { query += "&skip_lost=true" }
+        let (file, download) = try await receive(query, base: known, from: client, at: location, mayRepeat: !surveys)
         let (header, node) = (file.header, download.node)
         var export = SnapshotExportDocument(
             path: "\(location)", withData: hasData, state: .done, index: header.index, bytesDone: header.fileByteCount,
             bytesTotal: header.fileByteCount, id: file.end.id, error: nil)
         export.claim = header.outside?.claim
         if !hasData, header.figures.bodies > 0 { export.bodiesOmitted = header.figures.bodies }
-        if skipLost {
-            guard let progress = await download.progress(), progress.id == export.id else {
-                throw AdminFailure.unknown("\(location) was written, but the node no longer lists the lost objects.")
-            }
-            (export.lostCount, export.lost) = (progress.lostCount, progress.lost)
+        // A node of release 1.0 does not mark an incomplete download.
+        let progress = download.isIncomplete || surveys ? await download.progress() : nil
+        if let progress, progress.id == export.id {
+            (export.lostCount, export.lost, export.error) = (progress.lostCount, progress.lost, progress.error)
             if export.lostCount != nil { export = try await withAllLost(export, node) }
+            if let count = export.lostCount, !skipLost, export.error == nil {
+                export.error =
+                    "The snapshot was written, but is incomplete. It lacks the objects that cannot be read (\(count) in all)."
+            }
+        } else if skipLost {
+            throw AdminFailure.unknown("\(location) was written, but the node no longer lists the lost objects.")
+        } else if download.isIncomplete {
+            export.error = "The snapshot was written, but is incomplete, and the node no longer lists what it lacks."
         }
+        if export.error != nil { export.state = .failed }
         try show(export, AdminJSON.encode(export))
         // The reader of a pipe can still fail.
         guard location != .standard else { return }
         do throws(AdminFailure) {
             _ = try await node.ask(.POST, "/metadata/snapshots/confirm?id=\(file.end.id)", seconds: 60)
         } catch { Console.warn("rustfs-admin: warning: it is not recorded as the last good backup. \(error.message)") }
+    }
+
+    private func receive(
+        _ query: String, base: [UInt8]?, from client: AdminClient, at location: SnapshotLocation, mayRepeat: Bool
+    ) async throws -> (BackupFile, SnapshotDownload) {
+        let output = try await location.makeOutput(s3: s3, partByteCount: partMib << 20)
+        let mark: String = output.uploadMark.map { "&upload_mark=\($0)" } ?? ""
+        var download = SnapshotDownload(from: client, to: output)
+        do {
+            let file = try await download.run(query: query + mark, base: base)
+            return (file, download)
+        } catch {
+            guard mayRepeat, download.isRepeatable, location != .standard, !Task.isCancelled else { throw error }
+            Console.warn("rustfs-admin: warning: a body cannot be read. Starting again, to save everything else.")
+            return try await receive(query, base: base, from: download.node, at: location, mayRepeat: false)
+        }
     }
 
     private func write(on node: AdminClient) async throws(AdminFailure) {
@@ -169,12 +198,18 @@ struct CreateSnapshot: AdminCommand {
     }
 
     private func show(_ export: SnapshotExportDocument, _ bytes: [UInt8]) throws(AdminFailure) {
-        if let error = export.error {
+        if let error = export.error, export.id == nil {
             throw .answered(
                 status: 409, AdminErrorDocument(code: "SnapshotFailed", message: "The snapshot was not written: \(error)"))
         }
-        defer { warn(about: export) }
-        guard connection.output == .table else { return Console.write(bytes: bytes) }
+        if connection.output == .table { describe(export) } else { Console.write(bytes: bytes) }
+        warn(about: export)
+        guard let shortfall = export.error else { return }
+        Console.warn("rustfs-admin: \(shortfall)")
+        throw .verdict(Self.incomplete)
+    }
+
+    private func describe(_ export: SnapshotExportDocument) {
         Console.write(
             "\(export.path): snapshot \(Amount.orUnknown(export.id)), \(Amount.bytes(export.bytesTotal)), contains the log up to entry "
                 + "\(Amount.orUnknown(export.index))")
@@ -190,7 +225,9 @@ struct CreateSnapshot: AdminCommand {
         if to == nil, path == nil {
             Console.write("The file is in the node's data directory. Move it elsewhere to keep it safe.")
         }
-        if to == "-" { Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.") }
+        if to == "-", export.error == nil {
+            Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.")
+        }
         Console.write("The master key is not in the file. Keep a copy of it elsewhere: users' keys do not work without it.")
         Console.write("Encrypted objects cannot be read without their keys either: the master key, the keyring or Vault.")
     }
@@ -199,14 +236,14 @@ struct CreateSnapshot: AdminCommand {
         if let count = export.bodiesOmitted {
             let objects = export.claim == nil && !withoutClaim ? "all objects" : "the local objects"
             Console.warn(
-                "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. \(withoutData ? "Omit --without-data" : "Add --with-data") for a full backup."
+                "rustfs-admin: warning: the file lacks the bodies of \(objects) above 128 KiB (\(count) in all), so it cannot restore them. Omit --without-data for a full backup."
             )
         }
         if withoutClaim, !selfContained {
             Console.warn(
                 "rustfs-admin: warning: no claim keeps the file's outside bodies, so it may become unusable after keep_days.")
         }
-        if let count = export.lostCount {
+        if skipLost, let count = export.lostCount {
             Console.warn(
                 "rustfs-admin: warning: the file lacks the listed objects (\(count) in all), whose bodies are missing or damaged."
             )
