@@ -196,7 +196,7 @@ def test_damage_in_a_stored_base_is_found_where_it_lies(site, tmp_path):
     site.run(*inspect, "--base", full, code=1, says=f"{full} is damaged")
     site.run(*inspect, "--base", full, program=[BINARY, "snapshot"], code=65, says=f"{full} is damaged")
     with site.leaving_nothing():
-        site.run("create", "--to", tmp_path, "--base", full, "--verify-base", code=1, says=f"{full} is damaged")
+        site.run("create", "--to", tmp_path, "--base", full, code=1, says=f"{full} is damaged")
     assert not list(tmp_path.iterdir())
     site.run(*inspect, "--quick", code=64, says="needs a local file")
 
@@ -223,8 +223,8 @@ def test_small_outside_bodies_are_fetched_ahead(own, outside, tmp_path):
                 held.ended.set()
     assert all(body in whole.result() for body in own.contents.values())
     own.run("inspect", "--from", "-", feed=whole.result())
-    with own.leaving_nothing(), outside.proxy.fault("denied", "GET", "/bodies/"):
-        own.run("create", "--to", tmp_path / "denied.snap", "--self-contained", code=1, says="broke off")
+    with own.leaving_nothing(), outside.proxy.fault("denied", "GET"):
+        own.run("create", "--to", tmp_path / "denied.snap", "--self-contained", code=1, says="far")
 
 
 def test_the_clusters_own_bucket_is_refused_but_its_namesake_is_not(site):

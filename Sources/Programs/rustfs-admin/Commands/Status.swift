@@ -93,6 +93,7 @@ struct Status: AdminCommand {
             // Without `lifecycle`, the node could not read its state.
             lines += ["", "Last good backup: none recorded"]
         }
+        if let error = status.snapshotExport?.error { lines += ["", "The last backup on this node has failed: \(error)"] }
         if let disks = status.disks, !disks.isEmpty {
             lines.append("")
             for disk in disks {
