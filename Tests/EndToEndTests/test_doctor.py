@@ -71,6 +71,43 @@ def test_one_node_examines_all_others_with_or_without_a_quorum(own_cluster, tmp_
     assert rustfs_admin("doctor", node=second).code == 69
 
 
+def test_credentials_that_differ_are_named_without_a_hash(own_cluster, tmp_path):
+    cluster = own_cluster(2, raft=CALM)
+    token = tmp_path / "token"
+    for node in cluster.nodes:
+        own = f"{SECRET}-{node.number}"
+        (tmp_path / own).write_text(own)
+        (tmp_path / "same").write_text(SECRET)
+        token.write_text(SECRET)
+        # Neither the order of a list nor the form of a secret is a difference.
+        form = f"secret_key: {SECRET}" if node.number == 1 else f"secret_key_file: {tmp_path}/same"
+        users = [f"{{name: same, access_key: SAME, {form}}}"]
+        users.insert(node.number - 1, f"{{name: judy, access_key: JUDY, secret_key: {own}}}")
+        cluster.extra = f"""
+bootstrap: {{users: [{", ".join(users)}]}}
+notifications: {{webhooks: [{{name: hook, url: '{cluster.nodes[0].s3_url}/{own}', secret_file: {tmp_path / own}}}]}}
+"""
+        cluster.admin = {"token_file": token if node.number == 1 else tmp_path / "same"}
+        cluster.write_configuration(node)
+        node.environment = {"RUSTFS_ACCESS_KEY": "operator", "RUSTFS_SECRET_KEY": own}
+    cluster.start()
+
+    def differences():
+        run = rustfs_admin("doctor", "--bundle", "-", node=cluster.nodes[1], environment={"RUSTFS_ADMIN_TOKEN": SECRET})
+        assert SECRET not in run.out
+        assert {value for report in run.document["reports"] for value in report["credentials"].values()} == {"#1", "#2"}
+        found = [each for each in run.document["findings"] if each["check"] == "credentials" and " differs: " in each["message"]]
+        return {each["message"].split()[0]: each["severity"] for each in found}
+
+    expected = {
+        "s3.secret_key": "failure", "bootstrap.users[judy].secret_key": "warning",
+        "notifications.webhooks[hook].secret": "warning", "notifications.webhooks[hook].url": "warning",
+    }
+    assert differences() == expected
+    token.write_text(f"{SECRET}-replaced")
+    assert differences() == {**expected, "admin.token": "failure"}
+
+
 def test_the_bundle_of_a_single_node_has_no_secret(own_cluster, tmp_path, monkeypatch):
     cluster = own_cluster(1, admin={"token": SECRET})
     (node,) = cluster.nodes

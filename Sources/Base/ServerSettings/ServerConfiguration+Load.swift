@@ -8,6 +8,8 @@ package struct LoadedConfiguration: Sendable, Equatable {
     package var remarks: [ConfigurationDiagnostic]
     /// The values in effect by their keys, with everything hidden that may be a secret.
     package var shownSettings: [String: String]
+    /// The credentials among them.
+    package var secrets: [String: ConfiguredSecret]
 }
 
 extension ServerConfiguration {
@@ -51,7 +53,9 @@ extension ServerConfiguration {
         reader.adviseHardening(of: configuration, root: root)
         let diagnostics = reader.diagnosticsInOrder()
         guard diagnostics.first?.severity != .error else { throw InvalidConfiguration(diagnostics: diagnostics) }
-        return LoadedConfiguration(configuration: configuration, remarks: diagnostics, shownSettings: reader.shown.byKey)
+        return LoadedConfiguration(
+            configuration: configuration, remarks: diagnostics, shownSettings: reader.shown.byKey,
+            secrets: reader.shown.secretsByKey)
     }
 
     /// Every key that a file may have, in the order of the documentation.

@@ -8,7 +8,14 @@ struct ShownSettings {
         "storage_class", "zone",
     ]
 
+    /// Prefixes of the keys whose files are read again while the node runs.
+    private static let reloadedKeys = ["admin.", "stores[", "read_through.", "encryption.vault.", "log."]
+
     private var entries: [(key: String, text: String)] = []
+    /// Under the key of the plain form, also if the value comes from a file.
+    private var secrets: [String: ConfiguredSecret] = [:]
+    /// Of the lists' elements, by their keys up to the bracket.
+    private var names: [Substring: String] = [:]
 
     /// Many webhooks have their token in the path or the query.
     static func text(of url: ServiceURL) -> String {
@@ -16,6 +23,7 @@ struct ShownSettings {
     }
 
     mutating func add<Value>(_ value: Value, _ type: ValueType<Value>, at key: String) {
+        addSecret(value, type, at: key)
         // That section is data to create, with users' names and policies.
         guard !key.hasPrefix("bootstrap.") else { return }
         let text: String
@@ -26,6 +34,42 @@ struct ShownSettings {
         default: text = Self.harmlessKeys.contains(key.split(separator: ".").last ?? "") ? type.write(value) : "(hidden)"
         }
         entries.append((key, text))
+    }
+
+    /// Goes by the type, so that a new setting needs no entry here.
+    private mutating func addSecret<Value>(_ value: Value, _ type: ValueType<Value>, at key: String) {
+        let field = key.split(separator: ".").last ?? ""
+        let plainKey = key.hasSuffix("_file") ? String(key.dropLast("_file".count)) : key
+        let isReloaded = Self.reloadedKeys.contains(where: key.hasPrefix)
+        switch value as Any {
+        case let file as CredentialFile: secrets[plainKey] = .init(text: file.secret, path: isReloaded ? file.path : nil)
+        case let file as SecretFile: secrets[plainKey] = .init(text: file.secrets.joined(separator: "\n"))
+        case let proxy as ProxyURL: secrets[key] = proxy.credentials.map { .init(text: $0) }
+        case let url as ServiceURL where url.target != "/": secrets[key] = .init(text: url.target)
+        case let target as ServerConfiguration.Log.Target:
+            if case .webhook(let url) = target { secrets[key] = .init(text: url.target) }
+        case let text as String where field == "name" || field == "canonical_id":
+            if let close = key.firstIndex(of: "]") { names[key[...close]] = text }
+        case let path as String where field == "token_file": secrets[plainKey] = .init(text: "", path: path)
+        // That is how `ValueType.key` names itself.
+        case let text as String where type.name.hasSuffix(" characters") && !Self.harmlessKeys.contains(field):
+            secrets[key] = .init(text: text)
+        default: break
+        }
+    }
+
+    /// With the names of the lists' elements in place of their positions.
+    var secretsByKey: [String: ConfiguredSecret] {
+        var result: [String: ConfiguredSecret] = [:]
+        for (key, secret) in secrets {
+            guard let open = key.firstIndex(of: "["), let close = key.firstIndex(of: "]"), let name = names[key[...close]]
+            else {
+                result[key] = secret
+                continue
+            }
+            result["\(key[...open])\(name)\(key[close...])"] = secret
+        }
+        return result
     }
 
     /// The order of a list does not show: `stores[0].url` becomes `stores[NAME].url`, and elements without a name are merged.

@@ -6,6 +6,8 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
         package var timeMs: UInt64
         package var workers: [WorkerDocument] = []
         package var settings: [String: String] = [:]
+        /// By their keys. Between the nodes each is a short fingerprint, and in the document a number. Nil: an older release.
+        package var credentials: [String: String]?
         /// The codes are headings of docs/operations/harden.md.
         package var weaknesses: [ClusterStatusDocument.Problem] = []
         package var masterKeyMissing = false
@@ -18,7 +20,7 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
     /// That of the node that answers comes first. Members that did not answer have none.
     package var reports: [Report]
 
-    /// Replaces the keys' fingerprints with numbers, because someone may have derived a key from a password.
+    /// Replaces all fingerprints with numbers, because someone may have derived a key from a password.
     package init(reports: [Report]) {
         var fingerprints: [Substring] = []
         func numbered(_ text: String) -> String {
@@ -27,8 +29,14 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
                 return "#\((fingerprints.firstIndex(of: match.output) ?? 0) + 1)"
             }
         }
+        // Each key is numbered by itself, so that it does not show where a secret is used twice.
+        var seen: [String: [String]] = [:]
         self.reports = reports.map { original in
             var report = original
+            for (key, value) in original.credentials ?? [:] {
+                if seen[key]?.contains(value) != true { seen[key, default: []].append(value) }
+                report.credentials?[key] = "#\((seen[key]?.firstIndex(of: value) ?? 0) + 1)"
+            }
             for (index, key) in original.keyring.enumerated() { report.keyring[index].version = numbered(key.version) }
             report.keyProblems = original.keyProblems.map(numbered)
             return report

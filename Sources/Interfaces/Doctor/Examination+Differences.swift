@@ -17,6 +17,9 @@ extension Examination {
         "address", "_dir", "_path", ".node_id", ".id", ".join", ".join_url", ".site", ".zone", ".hosts", ".s3_url",
     ]
 
+    /// Prefixes of the credentials for other services, of which each node can have its own.
+    private static let outgoingKeys = ["stores[", "read_through.", "encryption.vault.", "outbound.", "log."]
+
     mutating func compareSettings() {
         let page = "doctor.md#settings"
         if let versions = difference(in: { $0.status.programVersion }) {
@@ -35,6 +38,22 @@ extension Examination {
             guard let values else { continue }
             let remedy = isShared ? "Give all nodes the same value." : "Check that this is intended."
             add(isShared ? .warning : .note, .settings, "\(key) differs: \(values). \(remedy)", see: page)
+        }
+    }
+
+    mutating func compareCredentials() {
+        let keys = Set(reports.flatMap { ($0.credentials ?? [:]).keys })
+        for key in keys.sorted() where !Self.ownKeys.contains(where: key.hasSuffix) {
+            guard let values = difference(in: { $0.credentials.map { $0[key].map { "value \($0)" } ?? "not set" } }) else {
+                continue
+            }
+            // Some nodes then admit a caller whom the others reject, perhaps with a key that was meant to be revoked.
+            var severity: Finding.Severity = key.hasPrefix("s3.") || key.hasPrefix("admin.") ? .failure : .warning
+            var remedy = "Give all nodes the same value."
+            if Self.outgoingKeys.contains(where: key.hasPrefix) { remedy = "Check that each is meant to be valid." }
+            // An agent on each machine usually gets its own.
+            if key == "encryption.vault.token" || key.hasSuffix(".session_token") { severity = .note }
+            add(severity, .credentials, "\(key) differs: \(values). \(remedy)", see: "doctor.md#credentials")
         }
     }
 

@@ -22,6 +22,7 @@ package struct Examination: Sendable {
         }
         for report in reports { check(report) }
         compareSettings()
+        compareCredentials()
         compareKeyrings()
     }
 

@@ -23,12 +23,13 @@ extension AdminService {
     /// Lets the other members include this node in a diagnosis.
     package func answerReportCalls() { node?.replicated?.answerReportCalls { AdminJSON.encode(await report()) } }
 
-    /// Waits for no quorum, disk or other service.
+    /// Waits for no quorum, data disk or other service.
     func report() async -> DiagnosisDocument.Report? {
         guard let node, let status = await status() else { return nil }
         var report = DiagnosisDocument.Report(status: status, timeMs: UInt64(clamping: LineLogHandler.wallClock()))
         report.workers = node.workers().workers
         report.settings = node.observations.loaded?.shownSettings ?? [:]
+        report.credentials = await node.observations.loaded?.secretFingerprints()
         for remark in node.observations.loaded?.remarks ?? [] {
             guard let topic = remark.hardening else { continue }
             let subject = remark.key ?? "The configuration file"
