@@ -1,3 +1,4 @@
+import Authorization
 import Crypto
 import Encryption
 package import Engines
@@ -71,4 +72,12 @@ package struct KeyAudit: Sendable {
     }
 
     private static func expiry(ofSuccess isSuccess: Bool) -> ContinuousClock.Instant { .now + .seconds(isSuccess ? 30 : 3) }
+}
+
+extension KeyManager {
+    /// The state has a sealing key that no master key of this node opens.
+    package var isMasterKeyMissing: Bool {
+        let records = builtIn.source.records
+        return records[AccessRecords.sealingKeyName] != nil && builtIn.source.sealingKeys(in: records).current == nil
+    }
 }

@@ -60,6 +60,8 @@ struct SupplyWatch: Sendable {
             if Task.isCancelled { return .notDue }
             engine.offer(keySamples: KeySamples(verdict.samples).encode())
             let awaitsLeader = search.attemptsLeft > 0 && status.version >= ClusterVersion.takeover.rawValue
+            // Its own worker may not have seen the state yet, and the check must not pass before.
+            engine.node.report(isMasterKeyMissing: keys.isMasterKeyMissing)
             engine.node.report(Lacks(verdict).union(awaitsLeader ? .check : []), among: [.keys, .check])
             let missing = verdict.leaderKeys.union(verdict.objectKeys)
             for key in missing.subtracting(exchange(&search.logged, with: missing)) {

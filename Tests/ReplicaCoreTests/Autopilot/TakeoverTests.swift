@@ -85,6 +85,39 @@ struct TakeoverTests {
         #expect(try cluster.answer(to: .switchSite("west")) == .done)
     }
 
+    @Test("A new node that lacks a key is taken back, unless the voter that it replaces is dead or lacks it too")
+    func newNodes() throws {
+        let cluster = try TestCluster.east(learners: [])
+        let (leader, old) = (try #require(cluster.leader), cluster.followers[0])
+        func outcome(adding id: UInt64, for old: TestNode?) throws -> String {
+            let node = try cluster.add(MembershipTests.newcomer(id, settings: TestCluster.settings(inSite: "east")))
+            node.handle(.observed(.lacks(.objectKey, among: .keys)), at: cluster.now)
+            let command: OperatorCommand =
+                old.map { .replace($0.node, with: node.node, address: []) } ?? .add(node.node, address: [])
+            let token = cluster.command(command, on: leader)
+            try cluster.run(upTo: 60_000) { leader.commands[token] != nil }
+            return "\(try #require(leader.commands[token]))"
+        }
+        let before = cluster.leadersConfiguration
+        #expect(try outcome(adding: 4, for: old).contains("node 4 lacks an encryption key"))
+        #expect(try outcome(adding: 5, for: nil).contains("node 5 lacks an encryption key"))
+        #expect(cluster.leadersConfiguration == before)
+        old.crash()
+        cluster.run(milliseconds: 3500)
+        #expect(try outcome(adding: 6, for: old) == "done")
+        #expect(try outcome(adding: 7, for: cluster[6]) == "done")
+    }
+
+    @Test("The only voter with a key is removed only by force")
+    func lastHolder() throws {
+        let cluster = try TestCluster.east(learners: [])
+        let holder = cluster.followers[1]
+        observe(.masterKey(isMissing: true), on: cluster.nodes.filter { $0.node != holder.node }, in: cluster)
+        try cluster.expectRefusal(
+            of: .remove(holder.node, isForced: false), .conflict, "every other voter lacks the master key")
+        #expect(try cluster.answer(to: .remove(holder.node, isForced: true)) == .done)
+    }
+
     @Test("Lacks and problems have different bits")
     func bits() {
         for problem in NodeProblem.allCases { #expect(Lacks(rawValue: 1 << UInt32(problem.rawValue)).all.isEmpty) }

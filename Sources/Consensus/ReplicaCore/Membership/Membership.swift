@@ -205,6 +205,7 @@ struct Membership: Sendable {
     private mutating func catchUp(_ operation: MembershipOperation, _ local: inout LocalNode) -> Move {
         switch operation.goal {
         case .remove(let node):
+            if !operation.isForced, let refusal = local.objection(toRemoving: node) { return .finish(.refused(refusal)) }
             return awaitVoters(without: node, operation, local) ?? awaitBodies(without: node, operation, local)
                 ?? propose([MembershipStep(.remove, node)], operation, &local) { .changing($0) }
         case .changeAddress(let member):
@@ -232,7 +233,12 @@ struct Membership: Sendable {
         }
         if local.hasLog(node) {
             self.operation?.logCaughtUp(on: node, local)
-            if let updated = self.operation, hasBodies(node, updated, local) { return nil }
+            if let updated = self.operation, hasBodies(node, updated, local) {
+                let lacks = local.keysLacked(by: node, in: operation)
+                if lacks.isEmpty { return nil }
+                if !lacks.isSubset(of: [.check, .contact]) { return awaitKeys(lacks, of: node, operation, &local) }
+                self.operation?.keysMissedAt = nil
+            }
         }
         let elapsed = local.now.milliseconds(since: operation.since)
         let refusal: CommandRefusal
@@ -249,6 +255,21 @@ struct Membership: Sendable {
         if operation.takesSpare {
             return .finish(.refused(.because(.conflict, "node \(node) did not catch up in time, and remains a spare")))
         }
+        return propose([MembershipStep(.remove, node)], operation, &local) { .takingBack($0, refusal) }
+    }
+
+    /// The voters begin to check their own keys only now, and a lack that they share does not count. So they get a step's time.
+    private mutating func awaitKeys(
+        _ lacks: Lacks, of node: NodeID, _ operation: MembershipOperation, _ local: inout LocalNode
+    ) -> Move {
+        let since = operation.keysMissedAt ?? local.now
+        self.operation?.keysMissedAt = since
+        guard local.now.milliseconds(since: since) >= local.settings.membership.stepMilliseconds,
+            let reason = lacks.subtracting(.check).reason(about: node)
+        else { return .wait }
+        let text = "the voters were not changed: \(reason). Give it the master keys, keyring and Vault settings of the members"
+        if operation.takesSpare { return .finish(.refused(.because(.conflict, text))) }
+        let refusal = CommandRefusal.because(.conflict, "\(text), and start it again with a new id and empty directories")
         return propose([MembershipStep(.remove, node)], operation, &local) { .takingBack($0, refusal) }
     }
 

@@ -59,6 +59,8 @@ struct MembershipOperation: Sendable {
     var missingByteCount = UInt64.max
     /// Since when another change has kept this step from being proposed.
     var blockedAt: ClockReading?
+    /// Since when the new node has lacked a key, at every look.
+    var keysMissedAt: ClockReading?
     /// When the new voters were asked for a sign of life.
     var rollCalledAt: ClockReading?
     /// The new node was a learner on purpose before this began, and stays one if this fails.

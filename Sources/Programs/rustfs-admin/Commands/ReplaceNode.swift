@@ -6,7 +6,7 @@ struct ReplaceNode: AdminCommand {
     static let configuration = CommandConfiguration(
         abstract: "Replace a node with a new one in a single joint change.",
         discussion:
-            "Use this for a node that is dead or has lost its disk. Start the new node first, with an empty data directory and metadata.replication.join: true."
+            "Start the new node first, with an empty data directory, the keys of the members and metadata.replication.join: true. While the old node responds, a new one that lacks a key is refused."
     )
 
     @OptionGroup var connection: ConnectionOptions
