@@ -136,6 +136,7 @@ extension ReplicatedMetadataEngine {
 
     /// Replaces the state on all nodes of the running cluster with a snapshot. Everything written since the snapshot is lost.
     ///
+    /// Users, keys and policies stay as they are, so that nothing revoked comes back, unless the snapshot is of an unrelated cluster.
     /// If the snapshot has lifecycle rules, they are paused until you resume them through the server.
     ///
     /// - Parameter path: The path, on this machine, of a snapshot that was taken from this cluster.

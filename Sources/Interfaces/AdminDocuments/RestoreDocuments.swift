@@ -47,6 +47,10 @@ package struct RestoreDocument: Codable, Sendable, Equatable {
     package var lossClaim: String?
     /// What became of the outside stores of a self-contained snapshot; nil: it has none.
     package var storeNotices: [String]?
+    /// What did not simply get the access that the snapshot gives it; nil: nothing.
+    package var revokedCount: Int?
+    /// Some of that, from `revoked_from` on. Never in the status.
+    package var revoked: [RevocationDocument]?
 
     /// Added to the path of an uploaded snapshot to name its base.
     package static let baseSuffix = ".base"
@@ -80,5 +84,32 @@ package struct RestoreDocument: Codable, Sendable, Equatable {
         self.entry = entry
         self.errorCode = errorCode
         self.error = error
+    }
+}
+
+/// A key, an identity or a bucket whose access was changed since a snapshot, and what the restore made of it.
+package struct RevocationDocument: Codable, Sendable, Equatable {
+    package static let pageCountMax = 10_000
+
+    package var kind: String
+    package var account: String?
+    package var name: String
+    /// disabled, kept or returned.
+    package var outcome: String
+
+    package init(kind: String, account: String?, name: String, outcome: String) {
+        (self.kind, self.account, self.name, self.outcome) = (kind, account, name, outcome)
+    }
+
+    package var line: String {
+        let subject = "\(kind) \(name)" + (account.map { " of account \($0)" } ?? "")
+        switch (outcome, kind) {
+        case ("disabled", _): return "disabled  \(subject)"
+        case ("returned", _): return "returned  \(subject) was deleted, and has its old policy and ACL again"
+        case (_, "cluster"): return "kept      all current users, keys and policies"
+        case (_, "account"): return "kept      the current public access block of account \(name)"
+        case (_, "key"): return "kept      the current secret and expiry of \(subject)"
+        default: return "kept      the current permissions of \(subject)"
+        }
     }
 }

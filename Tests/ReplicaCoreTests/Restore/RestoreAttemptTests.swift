@@ -54,6 +54,16 @@ import Testing
         #expect(attempt.step == nil)
     }
 
+    @Test("It is prepared again after a change of access, but not for ever")
+    func accessChanged() {
+        var attempt = Self.prepared()
+        for count in 0...8 {
+            attempt.proposed(.committed(LogIndex(7), .change(.failure(EngineError(.accessChanged)))))
+            #expect(attempt.step == (count < 8 ? .prepare : Self.cancel))
+            attempt.prepared(Self.file, snapshot: 3, index: LogIndex(5), digest: .zero)
+        }
+    }
+
     @Test("A beginning that is in doubt is cancelled, too")
     func beginningInDoubt() {
         var attempt = Self.attempt()

@@ -85,6 +85,29 @@ struct RestoreControlsTests {
         }
     }
 
+    @Test("A change of access that the file does not respect refuses the replacement, and the preparation goes on")
+    func access() throws {
+        let revocation = ChangeAccess(expected: nil, changes: [AccessChange(key: "key/A", value: [1])])
+        let cases: [(MetadataChange, ClusterVersion, EngineError.Code?)] = [
+            (.changeAccess(revocation), .safeDefaults, .accessChanged), (.changeAccess(revocation), .tenants, nil),
+            (.setBucketDocument(SetBucketDocument(bucket: bucket, kind: .policy, bytes: [1])), .safeDefaults, .accessChanged),
+            (.setBucketDocument(SetBucketDocument(bucket: bucket, kind: .cors, bytes: [1])), .safeDefaults, nil),
+        ]
+        for (change, version, code) in cases {
+            var bench = try RestoreBench(version: version)
+            let saved = try bench.backup()
+            try bench.step(2, .begin(RestoreBench.first))
+            guard case .replace(var replacement) = bench.replacement(of: saved) else { return }
+            replacement.accessIndex = bench.machine.appliedIndex
+            try bench.make(change)
+            try bench.check()
+            #expect(try bench.step(2, .replace(replacement), from: saved)?.code == code)
+            guard code != nil else { continue }
+            replacement.accessIndex = bench.machine.appliedIndex
+            #expect(try bench.step(2, .replace(replacement), from: saved) == nil)
+        }
+    }
+
     @Test("A lock that is set during the preparation ends the restore, and other writes do not")
     func meanwhile() throws {
         let absent = MetadataChange.setBucketLock(SetBucketLock(bucket: BucketReference(name: "absent", requiredOwner: nil)))

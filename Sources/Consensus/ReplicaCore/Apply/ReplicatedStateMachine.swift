@@ -271,7 +271,9 @@ package struct ReplicatedStateMachine {
                     decoded, at: entry.index.rawValue, refusal, in: transaction, effects: &report.effects)
             }
             let outcome = try metadata.apply(decoded, at: entry.index.rawValue, in: transaction, effects: &report.effects)
-            if case .some = restore.preparation { try noteLocks(setBy: decoded, outcome, in: transaction, &report) }
+            if case .some = restore.preparation {
+                try noteForRestore(decoded, outcome, at: entry.index, in: transaction, &report)
+            }
             return outcome
         } catch { throw .store(error) }
     }

@@ -2,10 +2,25 @@ import KeyValueStore
 import MetadataState
 import Raft
 
-/// Object lock and lifecycle during a restore. Below `ClusterVersion.controls` no state has either, so none of this has an effect.
+/// Access, object lock and lifecycle during a restore.
 extension ReplicatedStateMachine {
     /// After an operation that was applied while a restore is prepared.
-    mutating func noteLocks(
+    @inline(never)
+    mutating func noteForRestore(
+        _ operation: MetadataOperation, _ outcome: MetadataOutcome, at index: LogIndex,
+        in transaction: some KeyValueTransaction,
+        _ report: inout ApplyReport
+    ) throws(MetadataStoreFailure) {
+        try noteLocks(setBy: operation, outcome, in: transaction, &report)
+        guard state.version >= .safeDefaults else { return }
+        for (change, result) in zip(operation.payload.changes, outcome.results) {
+            guard case .success = result, change.affectsAccess else { continue }
+            restore.preparation?.accessIndex = index
+            return writeRestore(in: transaction, &report)
+        }
+    }
+
+    private mutating func noteLocks(
         setBy operation: MetadataOperation, _ outcome: MetadataOutcome, in transaction: some KeyValueTransaction,
         _ report: inout ApplyReport
     ) throws(MetadataStoreFailure) {

@@ -36,7 +36,7 @@ extension ReplicatedStateMachine {
             step = try RestoreStep(decoding: Array(decoded.operation))
         } catch { throw .unknownEntry(entry.index, entry.term, reason: error.description) }
         guard case .replace(let replacement) = step, isDue(operation), refusal(of: replacement, at: entry.index) == nil,
-            refusalForLocks == nil
+            refusalForChanges(before: replacement) == nil
         else {
             return nil
         }
@@ -111,7 +111,7 @@ extension ReplicatedStateMachine {
                 writeRestore(in: transaction, &report)
             }
         case .replace(let replacement):
-            guard let refusal = refusal(of: replacement, at: entry.index) ?? refusalForLocks else {
+            guard let refusal = refusal(of: replacement, at: entry.index) ?? refusalForChanges(before: replacement) else {
                 preconditionFailure("a replacement of the state is applied to another store")
             }
             return .change(.failure(refusal))
@@ -119,9 +119,13 @@ extension ReplicatedStateMachine {
         return .change(.success(.done))
     }
 
-    private var refusalForLocks: EngineError? {
-        guard restore.preparation?.hasNewLock == true else { return nil }
-        return EngineError(.objectLocked, "a version was locked while the restore was being prepared")
+    private func refusalForChanges(before replacement: StateReplacement) -> EngineError? {
+        guard let preparation = restore.preparation else { return nil }
+        if preparation.hasNewLock {
+            return EngineError(.objectLocked, "a version was locked while the restore was being prepared")
+        }
+        guard replacement.accessIndex > .zero, preparation.accessIndex > replacement.accessIndex else { return nil }
+        return EngineError(.accessChanged, "users, keys or policies kept changing while the restore was being prepared")
     }
 
     private var refusalToBegin: EngineError? {

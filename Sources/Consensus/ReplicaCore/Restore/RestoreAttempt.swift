@@ -30,6 +30,8 @@ package struct RestoreAttempt: Sendable {
     /// Bodies that were sent, the file of the state among them.
     package var sent: [BodyID] = []
     private var isInDoubt = false
+    /// How often it is still prepared again because access has changed. Only the state has to be sent again then.
+    private var repeatsLeft = 8
 
     package init(_ id: RestoreID, in configuration: Configuration) {
         self.id = id
@@ -48,6 +50,10 @@ package struct RestoreAttempt: Sendable {
             // It may be in effect, on replicas that do not know it yet: what it needs is left. If nothing needs it, a pass finds it.
             if case .unknown = outcome { isInDoubt = true }
             step = isDone ? nil : .propose(.cancel(id))
+            if case .committed(_, .change(.failure(let error))) = outcome, error.code == .accessChanged, repeatsLeft > 0 {
+                repeatsLeft -= 1
+                step = .prepare
+            }
         case .cancel:
             // A preparation that stays open keeps every replica from deleting anything, and every node from restoring. If the replacement is
             // in the log before, this does nothing; else it will be refused.
@@ -71,12 +77,14 @@ package struct RestoreAttempt: Sendable {
     package var hasTooManyHolders: Bool { holders.count > StateReplacement.holderListCountMax }
 
     /// A quorum holds the file, and each body that the state in it refers to.
-    package mutating func prepared(_ file: StoredBody, snapshot: UInt128, index: LogIndex, digest: StateDigest) {
+    package mutating func prepared(
+        _ file: StoredBody, snapshot: UInt128, index: LogIndex, digest: StateDigest, accessIndex: LogIndex = .zero
+    ) {
         step = .propose(
             .replace(
                 StateReplacement(
                     restore: id, file: file, holders: holders.sorted { $0.lexicographicallyPrecedes($1) }, snapshot: snapshot,
-                    index: index, digest: digest)))
+                    index: index, digest: digest, accessIndex: accessIndex)))
     }
 
     package mutating func failed() { step = .propose(.cancel(id)) }

@@ -18,6 +18,8 @@ package struct RestoreState: Hashable, Sendable {
         package var session: SessionID
         /// A lock was set since it began, which the search for a `LockConflict` may have missed. It can only be cancelled then.
         package var hasNewLock = false
+        /// The last entry since it began that changed who may do what, or zero. Only from `ClusterVersion.safeDefaults`.
+        package var accessIndex = LogIndex.zero
     }
 
     /// One that was made, and may have members yet that have not got there.
@@ -46,10 +48,13 @@ package struct RestoreState: Hashable, Sendable {
 
     func encode() -> [UInt8] {
         var bytes: [UInt8] = [Self.layoutVersion]
-        bytes.append(preparation.map { $0.hasNewLock ? 2 : 1 } ?? 0)
+        var code: UInt8 = preparation.map { $0.hasNewLock ? 2 : 1 } ?? 0
+        if let preparation, preparation.accessIndex > .zero { code += 2 }
+        bytes.append(code)
         if let preparation {
             bytes.append(preparation.restore)
             bytes.append(preparation.session)
+            if code > 2 { bytes.appendLittleEndian(preparation.accessIndex.rawValue) }
         }
         bytes.appendLittleEndian(settled.rawValue)
         bytes.appendList(unsettled, count: .bits16) { bytes, restore in
@@ -64,11 +69,12 @@ package struct RestoreState: Hashable, Sendable {
         try reader.readVersion(layoutVersion)
         var state = RestoreState()
         let code = try reader.readUInt8()
-        guard code <= 2 else { throw .invalid(field: "preparation") }
+        guard code <= 4 else { throw .invalid(field: "preparation") }
         if code > 0 {
             let restore = try reader.readRestoreID()
-            state.preparation = Preparation(restore: restore, session: try reader.readSession(), hasNewLock: code == 2)
+            state.preparation = Preparation(restore: restore, session: try reader.readSession(), hasNewLock: code % 2 == 0)
         }
+        if code > 2 { state.preparation?.accessIndex = try reader.readAccessIndex() }
         state.settled = try reader.readIndex("settled")
         for _ in 0..<(try reader.readCount16("unsettled", max: unsettledCountMax)) {
             let index = try reader.readIndex("index")

@@ -51,11 +51,15 @@ package struct StateReplacement: Hashable, Sendable {
     package var index: LogIndex
     /// The digest of that state.
     package var digest: StateDigest
+    /// The state in the file respects what was revoked up to this entry, so a later change of access refuses the replacement.
+    /// Zero below `ClusterVersion.safeDefaults`.
+    package var accessIndex: LogIndex
 
     package static let holderListCountMax = 1_024
 
     package init(
-        restore: RestoreID, file: StoredBody, holders: [[NodeID]], snapshot: UInt128, index: LogIndex, digest: StateDigest
+        restore: RestoreID, file: StoredBody, holders: [[NodeID]], snapshot: UInt128, index: LogIndex, digest: StateDigest,
+        accessIndex: LogIndex = .zero
     ) {
         self.restore = restore
         self.file = file
@@ -63,6 +67,7 @@ package struct StateReplacement: Hashable, Sendable {
         self.snapshot = snapshot
         self.index = index
         self.digest = digest
+        self.accessIndex = accessIndex
     }
 }
 
@@ -92,6 +97,7 @@ extension RestoreStep {
             bytes.appendLittleEndian(replacement.digest.low)
             bytes.appendLittleEndian(replacement.digest.high)
             bytes.appendList(replacement.holders, count: .bits16) { $0.append($1) }
+            if replacement.accessIndex > .zero { bytes.appendLittleEndian(replacement.accessIndex.rawValue) }
         }
         return bytes
     }
@@ -113,9 +119,11 @@ extension RestoreStep {
             let holders = try reader.readList("holders", count: .bits16, max: StateReplacement.holderListCountMax) {
                 try $0.readNodes("holders", max: MembershipLimits.listCountMax)
             }
+            let accessIndex: LogIndex = reader.remaining >= 8 ? try reader.readAccessIndex() : .zero
             self = .replace(
                 StateReplacement(
-                    restore: restore, file: file, holders: holders, snapshot: snapshot, index: index, digest: digest))
+                    restore: restore, file: file, holders: holders, snapshot: snapshot, index: index, digest: digest,
+                    accessIndex: accessIndex))
         case let code: throw .unknownCode(field: "step", code: UInt64(code))
         }
         try reader.expectEnd()
@@ -139,6 +147,13 @@ extension BytesReader {
     mutating func readRestoreID() throws(DecodingFault) -> RestoreID {
         let low = try readUInt64()
         return RestoreID(high: try readUInt64(), low: low)
+    }
+
+    /// Zero is never written.
+    mutating func readAccessIndex() throws(DecodingFault) -> LogIndex {
+        let index = try readIndex("access index")
+        guard index > .zero else { throw .invalid(field: "access index") }
+        return index
     }
 
     mutating func readStoredBody() throws(DecodingFault) -> StoredBody {

@@ -37,6 +37,7 @@ package struct RestoreProgress: Sendable {
     /// Once it is done.
     package var lost: [LostObject] = []
     package var findings = RestoreFindings()
+    package var revocations: [Revocation] = []
 
     init(path: String, base: String?) { (self.path, self.base) = (path, base) }
 }
@@ -111,4 +112,5 @@ package struct RestoredSnapshot: Sendable {
     package let file: BackupFile
     /// The entry of the log that has replaced the state.
     package let entry: UInt64
+    package let revocations: [Revocation]
 }

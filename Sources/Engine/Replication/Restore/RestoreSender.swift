@@ -16,6 +16,8 @@ struct RestoreSender: Sendable {
     static let discardCountMax = 100_000
     /// For so long a member may take to say what it has; it may be behind by so much.
     static let memberMilliseconds: UInt64 = 15_000
+    private static let tooFewReceivers = RestoreError.refused(
+        EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
 
     let node: RaftNode
     let bodies: ReplicatedBodyStore
@@ -26,30 +28,34 @@ struct RestoreSender: Sendable {
     let enter: @Sendable (RestoreProgress.Phase, _ byteCount: UInt64) -> Void
     let did: @Sendable (_ byteCount: Int) -> Void
 
-    func prepare(
-        _ file: OpenedBackup, _ base: OpenedBackup?, damaged: Set<BodyID>, isAmended: Bool,
-        _ attempt: inout RestoreAttempt
+    func prepareBodies(
+        _ file: OpenedBackup, _ base: OpenedBackup?, damaged: Set<BodyID>, _ attempt: inout RestoreAttempt
+    ) async throws(RestoreError) {
+        let missingCount = try await countMissing(&attempt)
+        enter(.sending, file.header.savedBodies.bytes + file.stateByteCount)
+        if file.header.hasBodies {
+            try await sendBodies(of: file, base, damaged: damaged, &attempt)
+        }
+        // What was sent counts only on members that say that they delete nothing.
+        if missingCount > 0, try await countMissing(&attempt) > 0 { throw Self.tooFewReceivers }
+    }
+
+    /// - Parameter accessIndex: see `StateReplacement.accessIndex`.
+    func prepareState(
+        _ file: OpenedBackup, isAmended: Bool, accessIndex: LogIndex, _ attempt: inout RestoreAttempt
     ) async throws(RestoreError) {
         // A member of the previous release could not read the header of a self-contained or differential backup.
         let isTooNew = file.header.contents != nil && file.header.stateVersion < ClusterVersion.lastGoodCopy.rawValue
         let proven = try await blocking { () throws(BackupError) in
             isAmended || isTooNew ? try saved.repack(file) : file
         }
-        let missingCount = try await countMissing(&attempt)
-        enter(.sending, file.header.savedBodies.bytes + proven.stateByteCount)
-        if file.header.hasBodies {
-            try await sendBodies(of: file, base, damaged: damaged, &attempt)
-        }
         let body = try await sendState(of: proven, &attempt)
-        // What was sent counts only on members that say that they delete nothing.
-        let leftCount = missingCount > 0 ? try await countMissing(&attempt) : 0
-        guard leftCount == 0, try await missingBodies(of: [body.id], &attempt).isEmpty else {
-            throw .refused(EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
-        }
+        guard try await missingBodies(of: [body.id], &attempt).isEmpty else { throw Self.tooFewReceivers }
         if Task.isCancelled { throw .stopped }
         enter(.applying, 0)
         attempt.prepared(
-            body, snapshot: file.end.digest, index: LogIndex(file.header.index), digest: proven.header.digest)
+            body, snapshot: file.end.digest, index: LogIndex(file.header.index), digest: proven.header.digest,
+            accessIndex: accessIndex)
     }
 
     /// Visits the bodies that the saved state names, in order, and says whether a quorum lacks each. Those marked as lost need none.

@@ -15,7 +15,7 @@ import Synchronization
 /// Replaces the state of the running cluster by that of a snapshot file on this node, one at a time.
 ///
 /// ```
-///   verify ─► begin (no file is deleted from here on) ─► proof ─► send the missing bodies, and the state ─► replace
+///   verify ─► begin (no file is deleted from here on) ─► proof ─► send bodies ─► keep revocations, send the state ─► replace
 ///               └── any failure: cancel, and drop the claim; nothing has changed
 /// ```
 ///
@@ -28,6 +28,7 @@ package final class SnapshotRestorer: Sendable {
         var pageBodyCount = 0
         var skipsLost = false
         var makeKeyProbe: @Sendable () -> (any KeyProbe)? = { nil }
+        var merger: (any AccessMerger)?
         weak var engine: ReplicatedEngine?
     }
 
@@ -57,6 +58,9 @@ package final class SnapshotRestorer: Sendable {
 
     /// Each restore makes its own probe. Without one, the keys of encrypted objects stay untried.
     package func tryKeys(with make: @escaping @Sendable () -> (any KeyProbe)?) { state.withLock { $0.makeKeyProbe = make } }
+
+    /// Without one, a restore leaves all users, keys and policies as they are.
+    package func mergeAccess(with merger: any AccessMerger) { state.withLock { $0.merger = merger } }
 
     /// Of the one that began last; nil: none has.
     package var progress: RestoreProgress? { state.withLock { $0.progress } }
@@ -133,6 +137,12 @@ package final class SnapshotRestorer: Sendable {
                 progress.state = .done(entry: restored.entry)
                 progress.hasPausedLifecycle = restored.file.hasPausedLifecycle
                 (progress.lost, progress.findings) = (restored.file.lost, restored.file.findings)
+                progress.revocations = restored.revocations
+            }
+            if !restored.revocations.isEmpty {
+                logger.warning(
+                    "The restore has kept changes of access that were made since the snapshot",
+                    metadata: ["count": "\(restored.revocations.count)"])
             }
             let (lost, keyless) = (restored.file.lost.count, restored.file.findings.keyless.count)
             if lost + keyless > 0 {
@@ -200,7 +210,7 @@ package final class SnapshotRestorer: Sendable {
         summary.hasPausedLifecycle = try await blocking(threads) { () throws(BackupError) in try state.hasLifecycleRules() }
         let id = RestoreID(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
         var proof: RestoreProof?
-        var mayBeReplaced = false
+        var (mayBeReplaced, isAmended, revocations) = (false, false, [Revocation]())
         var attempt = RestoreAttempt(id, in: await node.bodies.members())
         var result = Result<UInt64, RestoreError>.failure(.stopped)
         steps: while let step = attempt.step {
@@ -218,12 +228,21 @@ package final class SnapshotRestorer: Sendable {
                 }
             case .prepare:
                 do throws(RestoreError) {
-                    let proven = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
-                    proof = proven
                     let sender = RestoreSender(
                         node: node, bodies: bodies, saved: state, pageBodyCount: self.state.withLock { $0.pageBodyCount },
                         threads: threads, enter: { self.enter($0, byteCount: $1) }, did: { self.did($0) })
-                    try await sender.prepare(file, base, damaged: damaged, isAmended: proven.isAmended, &attempt)
+                    if proof == nil {
+                        proof = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
+                        try await sender.prepareBodies(file, base, damaged: damaged, &attempt)
+                    } else {
+                        _ = await threads.runBlocking { [fileSystem] in state.discardRepacked(fileSystem) }
+                    }
+                    // As late as possible, because the next change of access makes it necessary again.
+                    let (kept, index) = try await keepAccess(in: state, of: file, on: threads)
+                    isAmended = isAmended || proof?.isAmended == true || !kept.amendments.isEmpty
+                    let listed = Set(revocations)
+                    revocations += kept.revocations.filter { !listed.contains($0) }
+                    try await sender.prepareState(file, isAmended: isAmended, accessIndex: index, &attempt)
                 } catch {
                     result = .failure(error)
                     attempt.failed()
@@ -239,7 +258,23 @@ package final class SnapshotRestorer: Sendable {
             // The log does not say which version was locked meanwhile.
             _ = try await checkLocks(file, state, excusing: nil, on: threads)
         }
-        return RestoredSnapshot(file: summary, entry: try result.get())
+        return RestoredSnapshot(file: summary, entry: try result.get(), revocations: revocations)
+    }
+
+    /// - Returns: also the `StateReplacement.accessIndex`.
+    private func keepAccess(
+        in saved: ExportedState, of file: OpenedBackup, on threads: NIOThreadPool
+    ) async throws(RestoreError) -> (KeptAccess, LogIndex) {
+        let engine = try attachedEngine()
+        let status = await node.status()
+        let view: EngineView
+        do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
+        let merger = state.withLock { $0.merger }
+        let kept = try await blocking(threads) { () throws(BackupError) in
+            try saved.keepAccess(of: view, isSameCluster: file.header.cluster?.id == status.cluster, merger: merger)
+        }
+        let isGuarded = status.version >= ClusterVersion.safeDefaults.rawValue
+        return (kept, isGuarded ? LogIndex(max(1, view.applied.index)) : .zero)
     }
 
     private func attachedEngine() throws(RestoreError) -> ReplicatedEngine {

@@ -7,7 +7,7 @@ struct RestoreSnapshot: AdminCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Replace the state of the running cluster with a snapshot file.",
         discussion:
-            "With --from, the snapshot is uploaded to the first --endpoint, which needs room for a temporary copy, and always requires the admin token or a client certificate. Everything written after the snapshot is lost, including users and keys. The members and their addresses do not change. The restore is rejected if an object would be unreadable, or if it would remove a locked version or weaken its lock. Restored lifecycle rules are paused."
+            "With --from, the snapshot is uploaded to the first --endpoint, which needs room for a temporary copy, and always requires the admin token or a client certificate. Everything written after the snapshot is lost, including new users and keys, but access that was revoked since stays revoked and is listed. The members and their addresses do not change. The restore is rejected if an object would be unreadable, or if it would remove a locked version or weaken its lock. Restored lifecycle rules are paused."
     )
 
     @OptionGroup var connection: ConnectionOptions
@@ -66,7 +66,7 @@ struct RestoreSnapshot: AdminCommand {
 
     private func confirm(_ name: String) throws(AdminFailure) {
         try Console.confirm(
-            "Replace all buckets, objects, users and keys of the cluster with those in \(name)? Everything written since the snapshot will be lost, and keys deleted since then will work again.",
+            "Replace all buckets, objects, users and keys of the cluster with those in \(name)? Everything written since the snapshot will be lost. Access that was revoked since then stays revoked.",
             isGiven: yes)
     }
 
@@ -93,7 +93,16 @@ struct RestoreSnapshot: AdminCommand {
             }
             restore.lost?.append(contentsOf: more)
         }
-        if restore.lost != nil { bytes = AdminJSON.encode(restore) }
+        while let known = restore.revoked?.count, known < restore.revokedCount ?? 0 {
+            let answer = try await node.ask(.GET, "/metadata/restores?revoked_from=\(known)", seconds: 60)
+            let page = try AdminClient.decode(RestoreDocument.self, answer)
+            guard page.entry == restore.entry, let more = page.revoked, !more.isEmpty else {
+                throw .unknown(
+                    "\(path) was restored, but the node has started another restore and no longer lists what is revoked.")
+            }
+            restore.revoked?.append(contentsOf: more)
+        }
+        if restore.lost != nil || restore.revoked != nil { bytes = AdminJSON.encode(restore) }
         return (restore, bytes)
     }
 
@@ -110,6 +119,12 @@ struct RestoreSnapshot: AdminCommand {
                 + "\(Amount.orUnknown(restore.entry)).")
         if let count = restore.bodiesRescued { Console.write(RestoreDocument.rescueNotice(count)) }
         for object in restore.lost ?? [] { Console.write(object.line) }
+        for item in restore.revoked ?? [] { Console.write(item.line) }
+        if restore.revoked?.contains(where: { $0.outcome == "disabled" }) == true {
+            Console.write(
+                "What was deleted or disabled since the snapshot is disabled. If that was a mistake, run `rustfs-admin key enable`, `user enable` or `role enable`."
+            )
+        }
         for store in restore.unmarkedStores ?? [] { Console.write(RestoreDocument.unmarkedNotice(store)) }
         if let count = restore.lockedKeys { Console.write(RestoreDocument.lockedNotice(count)) }
         for line in restore.storeNotices ?? [] { Console.write(line) }

@@ -20,6 +20,7 @@ package enum StateAmendment: Sendable {
     case finishPartTasks
     case rewrap(RewrapKey)
     case keep(AccessChange)
+    case keepDocument(BucketDocumentKind, [UInt8], bucket: String)
     /// Begins the new lineage, with ancestors only in these stores. A restore through the log needs `ClusterVersion.lastGoodCopy`.
     case fork(OutsideID, claimed: Set<String>)
     /// Moves a state whose last entries may never have been committed to a lineage of its own. A claim on those entries would look
@@ -106,6 +107,17 @@ extension MetadataStateMachine {
                 let request = ChangeAccess(expected: access?.record.version, changes: [record])
                 let operation = MetadataOperation(opID: 0, timestamp: 0, change: request.change)
                 _ = try changeAccess(request, ChangeContext(operation, index, 0), &writer, &effects)
+            case .keepDocument(let kind, let bytes, let name):
+                let reference = BucketReference(name: name, requiredOwner: nil)
+                // Compiled documents are cached by their position, so each bucket needs one that no change has had.
+                let offset = UInt32.max - UInt32(truncatingIfNeeded: try bucket(reference, writer).id.value)
+                let request = SetBucketDocument(bucket: reference, kind: kind, bytes: bytes)
+                let context = ChangeContext(MetadataOperation(opID: 0, timestamp: 0, change: request.change), index, offset)
+                let history = feed.history.take()
+                try startMeter(in: name, &writer)
+                _ = try setBucketDocument(request, context, &writer, &effects)
+                try settleMeter(&writer)
+                feed.history = history
             case .fork(let lineage, let claimed): outside?.lineages.fork(to: lineage, at: index, stores: Array(claimed))
             case .branch(let lineage, let committed, let version):
                 guard let state = outside else { break }

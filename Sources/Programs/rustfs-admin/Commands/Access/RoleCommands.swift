@@ -5,7 +5,7 @@ struct RoleCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "role", abstract: "Manage roles, which users and programs assume temporarily.",
         subcommands: [
-            CreateRole.self, UpdateRole.self, ListRoles.self, RoleInfo.self, EndSessions.self, DeleteRole.self,
+            CreateRole.self, UpdateRole.self, ListRoles.self, RoleInfo.self, EndSessions.self, EnableRole.self, DeleteRole.self,
         ])
 }
 
@@ -135,6 +135,26 @@ struct EndSessions: AccessCommand {
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         let time = try await iam.endSessions(of: IAMIdentity(kind: .role, name: name))
         show(.fields([:]), "Sessions of role \(name) that started before \(time) are now denied all access.")
+    }
+}
+
+struct EnableRole: AccessCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "enable", abstract: "Enable a deleted role that a restore has brought back disabled.",
+        discussion: "Sessions that started earlier remain invalid.")
+
+    @Argument(help: "The name of the role.")
+    var name: String
+
+    @OptionGroup var options: AccessOptions
+
+    func carryOut(with iam: AccessClient) async throws(AdminFailure) {
+        let role = IAMIdentity(kind: .role, name: name)
+        if try await iam.list("ListRolePolicies", "PolicyNames", role.with()).contains(.text(Ban.name)) {
+            _ = try await iam.endSessions(of: role)
+            try await iam.call("DeleteRolePolicy", role.with(["PolicyName": Ban.name]))
+        }
+        show(.fields([:]), "Role \(name) is enabled.")
     }
 }
 

@@ -95,7 +95,7 @@ struct UserInfo: AccessCommand {
 
 /// An inline policy that denies everything. It wins over all others, and so ends sessions as well as keys, which IAM's own way
 /// to disable keys does not.
-private enum Ban {
+enum Ban {
     static let name = "rustfs-admin.disabled"
     static let document = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
 

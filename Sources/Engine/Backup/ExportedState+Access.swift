@@ -1,0 +1,26 @@
+import Engines
+package import FileAccess
+import KeyValueStore
+package import MetadataState
+
+extension ExportedState {
+    /// Amends the state so that it gives back no right that the running one has taken away. Blocks.
+    package func keepAccess(
+        of running: EngineView, isSameCluster: Bool, merger: (any AccessMerger)?
+    ) throws(BackupError) -> KeptAccess {
+        let kept = try BackupError.reading(store.makeSnapshot()) { saved throws(MetadataReadError) in
+            try KeptAccess(
+                restoring: saved, over: MetadataReader(running.snapshot, tier: .all), isSameCluster: isSameCluster,
+                merger: merger)
+        }
+        if kept.amendments.isEmpty { return kept }
+        try BackupError.records { () throws(MetadataStoreFailure) in try StateAmendment.apply(kept.amendments, to: store) }
+        try BackupError.store { () throws(KeyValueStoreError) in try store.flush() }
+        return kept
+    }
+
+    /// Lets `repack` run again. Blocks.
+    package func discardRepacked(_ fileSystem: any FileSystem) {
+        ExportedCheckpoints.discard("\(directory)/amended", fileSystem: fileSystem)
+    }
+}

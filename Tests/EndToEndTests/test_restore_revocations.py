@@ -1,0 +1,158 @@
+"""A restore into a running cluster gives back no right that was taken away since the snapshot."""
+
+import json
+import threading
+
+import boto3
+import botocore.exceptions
+import requests
+from support.admin import rustfs_admin
+from support.backups import create
+from support.clients import REGION, make_client, make_user, raw
+from support.cluster import wait_until
+
+EVERYTHING = {"Action": "*"}
+
+
+def policy(**statement):
+    return json.dumps({"Version": "2012-10-17", "Statement": {"Effect": "Allow", **statement}})
+
+
+def admin(node, *arguments):
+    run = rustfs_admin(*arguments, node=node)
+    assert run.code == 0, run
+    return run
+
+
+def restore(node, path):
+    done = admin(node, "metadata", "snapshot", "restore", "--path", path, "--yes", "--output", "json").document
+    return {(item["kind"], item["name"]): item["outcome"] for item in done.get("revoked", [])}
+
+
+def reads(node, keys):
+    names = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token")
+    client = boto3.client("s3", endpoint_url=node.s3_url, region_name=REGION, **dict(zip(names, keys, strict=False)))
+    try:
+        return client.get_object(Bucket="files", Key="ledger")["Body"].read() == b"ledger"
+    except botocore.exceptions.ClientError as error:
+        assert error.response["ResponseMetadata"]["HTTPStatusCode"] in (400, 403), error
+        return False
+
+
+def serving(own_cluster, **options):
+    node = own_cluster(1, **options).start().nodes[0]
+    node.address = "127.0.0.1", node.s3_port
+    s3 = make_client(node)
+    s3.create_bucket(Bucket="files")
+    s3.put_object(Bucket="files", Key="ledger", Body=b"ledger")
+    return node, s3, make_client(node, service="iam")
+
+
+def test_what_was_revoked_stays_revoked_and_is_listed(own_cluster, tmp_path):
+    node, s3, iam = serving(own_cluster)
+    sts = make_client(node, make_user(node, "assuming", EVERYTHING), "sts")
+    account = sts.get_caller_identity()["Account"]
+    reading, listing = (policy(Action=action, Resource="*") for action in ("s3:GetObject", "s3:ListBucket"))
+    keys = {name: make_user(node, name, EVERYTHING) for name in ("same", "stolen", "paused", "banned", "gone", "rotated", "narrowed")}
+    keys |= {name: make_user(node, name, {"Action": "s3:ListBucket"}) for name in ("member", "attached", "edited", "denied", "widened")}
+    root_key = iam.create_access_key()["AccessKey"]
+    keys["root"] = root_key["AccessKeyId"], root_key["SecretAccessKey"]
+    arns = {name: iam.create_policy(PolicyName=name, PolicyDocument=reading)["Policy"]["Arn"] for name in ("attached", "edited", "denied")}
+    for name, arn in arns.items():
+        iam.attach_user_policy(UserName=name, PolicyArn=arn)
+    iam.create_group(GroupName="readers")
+    iam.put_group_policy(GroupName="readers", PolicyName="own", PolicyDocument=reading)
+    iam.add_user_to_group(GroupName="readers", UserName="member")
+
+    def assume(role):
+        session = sts.assume_role(RoleArn=f"arn:aws:iam::{account}:role/{role}", RoleSessionName="test")["Credentials"]
+        return session["AccessKeyId"], session["SecretAccessKey"], session["SessionToken"]
+
+    for role in ("ended", "dropped"):
+        iam.create_role(RoleName=role, AssumeRolePolicyDocument=policy(Action="sts:AssumeRole", Principal={"AWS": account}))
+        iam.put_role_policy(RoleName=role, PolicyName="own", PolicyDocument=reading)
+        keys[role] = assume(role)
+    for bucket in ("closed", "halved", "public"):
+        s3.create_bucket(Bucket=bucket)
+        s3.put_object(Bucket=bucket, Key="page", Body=b"page")
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy(Action="s3:GetObject", Principal="*", Resource=f"arn:aws:s3:::{bucket}/*"))
+    assert [name for name in keys if not reads(node, keys[name])] == ["widened"]
+    path = tmp_path / "night.snap"
+    create(node, path)
+
+    s3.delete_object(Bucket="files", Key="ledger")
+    for name in ("stolen", "root", "rotated"):
+        iam.delete_access_key(AccessKeyId=keys[name][0])
+    keys["new secret"] = keys["rotated"][0], "a-secret-that-nobody-has-seen"
+    form = f"Action=CreateAccessKey&UserName=rotated&AccessKeyId={keys['rotated'][0]}&SecretAccessKey={keys['new secret'][1]}"
+    assert raw(node, "POST", "/", {"Content-Type": "application/x-www-form-urlencoded"}, form.encode(), service="iam").status == 200
+    admin(node, "key", "disable", keys["paused"][0])
+    admin(node, "user", "disable", "banned")
+    admin(node, "user", "delete", "gone", "--force")
+    keys["namesake"] = make_user(node, "gone", EVERYTHING)
+    iam.put_user_policy(UserName="narrowed", PolicyName="own", PolicyDocument=listing)
+    iam.put_user_policy(UserName="widened", PolicyName="more", PolicyDocument=reading)
+    iam.remove_user_from_group(GroupName="readers", UserName="member")
+    iam.detach_user_policy(UserName="attached", PolicyArn=arns["attached"])
+    iam.create_policy_version(PolicyArn=arns["edited"], PolicyDocument=listing, SetAsDefault=True)
+    denial = iam.create_policy(PolicyName="denial", PolicyDocument=reading.replace("Allow", "Deny"))["Policy"]["Arn"]
+    iam.create_group(GroupName="suspects")
+    iam.attach_group_policy(GroupName="suspects", PolicyArn=denial)
+    iam.add_user_to_group(GroupName="suspects", UserName="denied")
+    admin(node, "role", "end-sessions", "ended")
+    admin(node, "role", "delete", "dropped", "--force")
+    s3.delete_bucket_policy(Bucket="closed")
+    s3.put_bucket_policy(Bucket="halved", Policy=policy(Action="s3:GetObject", Principal="*", Resource="arn:aws:s3:::halved/other"))
+    s3.delete_object(Bucket="public", Key="page")
+    s3.delete_bucket(Bucket="public")
+
+    assert restore(node, path) == {
+        **{("key", keys[name][0]): "disabled" for name in ("stolen", "root", "paused", "gone")},
+        **{("user", name): "kept" for name in ("narrowed", "member", "attached", "denied")},
+        ("key", keys["rotated"][0]): "kept", ("user", "banned"): "disabled", ("user", "gone"): "disabled",
+        ("policy", "edited"): "kept", ("role", "ended"): "kept", ("role", "dropped"): "disabled",
+        ("bucket", "closed"): "kept", ("bucket", "halved"): "kept", ("bucket", "public"): "returned",
+    }
+    assert [name for name in keys if reads(node, keys[name])] == ["same", "new secret"]
+    assert [requests.get(f"{node.s3_url}/{bucket}/page", timeout=30).status_code for bucket in ("closed", "halved", "public")] == [403, 403, 200]
+    assert not {"revoked", "revoked_count"} & node.status()["restore"].keys()
+    admin(node, "metadata", "verify", "--deep")
+
+    # The deletions were a mistake.
+    admin(node, "user", "enable", "gone")
+    admin(node, "key", "enable", keys["gone"][0])
+    admin(node, "role", "enable", "dropped")
+    assert reads(node, keys["gone"]) and not reads(node, keys["dropped"])
+    wait_until(lambda: reads(node, assume("dropped")), 30, "a new session works")
+
+
+def test_another_cluster_has_revoked_nothing_until_it_has_the_users(own_cluster, tmp_path):
+    origin, _, _ = serving(own_cluster)
+    keys, path = make_user(origin, "app", EVERYTHING), tmp_path / "foreign.snap"
+    create(origin, path)
+    node, s3, iam = serving(own_cluster, security=origin.cluster.security)
+    make_user(node, "local", EVERYTHING)
+    while node.status()["applied_index"] <= origin.status()["applied_index"]:
+        s3.put_object(Bucket="files", Key="filler", Body=b"")
+    assert restore(node, path) == {}
+    assert reads(node, keys)
+    iam.delete_access_key(AccessKeyId=keys[0])
+    assert f"disabled  key {keys[0]} of account" in admin(node, "metadata", "snapshot", "restore", "--path", path, "--yes").out
+    assert not reads(node, keys)
+
+
+def test_a_key_that_is_deleted_during_a_restore_stays_revoked(own_cluster, tmp_path):
+    node, _, iam = serving(own_cluster)
+    make_user(node, "app", EVERYTHING)
+    keys = [iam.create_access_key(UserName="app")["AccessKey"]["AccessKeyId"] for _ in range(6)]
+    path = tmp_path / "night.snap"
+    create(node, path)
+    restoring = threading.Thread(target=restore, args=(node, path))
+    restoring.start()
+    wait_until(lambda: node.status().get("restore", {"phase": "verifying"}).get("phase") != "verifying", 60, node.log)
+    for key in keys:
+        iam.delete_access_key(AccessKeyId=key)
+    restoring.join()
+    assert node.status()["restore"]["state"] == "done"
+    active = [key["AccessKeyId"] for key in iam.list_access_keys(UserName="app")["AccessKeyMetadata"] if key["Status"] == "Active"]
+    assert len(active) == 1 and active[0] not in keys
