@@ -263,6 +263,7 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/timeout" }
         - { name: lost_from, in: query, description: The position in the list of lost objects at which `lost` starts., schema: { type: integer, minimum: 0 } }
+        - { name: revoked_from, in: query, description: The position at which `revoked` starts., schema: { type: integer, minimum: 0 } }
       responses:
         "200": { description: The progress of the restore, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
         default: { $ref: "#/components/responses/Error" }
@@ -883,6 +884,19 @@ components:
         unmarked_stores: { type: array, items: { type: string }, description: The outside stores that counted as empty because their bucket lacks the marker. }
         store_notices: { type: array, items: { type: string }, description: What became of the outside stores of a self-contained snapshot. }
         loss_claim: { type: string, description: The claim that keeps the outside bodies of the lost objects if they come back. }
+        revoked_count: { type: integer, minimum: 1, description: "The number of keys, identities and buckets whose access was changed since the snapshot." }
+        revoked:
+          type: array
+          description: Up to 10,000 of those, starting at revoked_from. Neither this nor their number is in the cluster status.
+          items:
+            type: object
+            required: [kind, name, outcome]
+            additionalProperties: false
+            properties:
+              kind: { type: string, enum: [key, user, group, role, policy, account, bucket, cluster] }
+              account: { type: string }
+              name: { type: string }
+              outcome: { type: string, enum: [disabled, kept, returned], description: "It is disabled, keeps its current permissions or secret, or is a deleted bucket that has its old policy again." }
         bodies_rescued: { type: integer, minimum: 1, description: The number of bodies that were taken from another place than the one in the snapshot. }
         lost_count: { type: integer, minimum: 1, description: The number of objects without a body or a key. Present once the restore is done. }
         lost:
@@ -1987,6 +2001,7 @@ components:
               workers: { type: array, items: { $ref: "#/components/schemas/Worker" } }
               settings: { type: object, additionalProperties: true, description: "The values in effect as text, without secrets." }
               weaknesses: { type: array, items: { type: object, properties: { code: { type: string }, message: { type: string } } } }
+              credentials: { type: object, additionalProperties: true, description: "A number for each secret setting, which is the same on nodes that have the same value." }
               master_key_missing: { type: boolean }
               keyring: { type: array, items: { $ref: "#/components/schemas/KeyVersion" }, description: Numbers replace the fingerprints. }
               key_problems: { type: array, items: { type: string } }
