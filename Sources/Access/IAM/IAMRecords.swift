@@ -4,8 +4,9 @@
 ///     111122223333/group/AGPA…     the same for groups, roles (`AROA…`) and policies (`ANPA…`)
 ///     111122223333/name/user/bob   the id behind a name, which is written in small letters here
 ///     key/AKIA…                    an `AccessKey`
+///     bootstrap/item/…             a `BootstrapRecord`
 ///
-/// `S3API` has records of its own among them: `sealing-key` (`SecretSealer`), `note/…`, and
+/// `S3API` has records of its own among them: `sealing-key` (`SecretSealer`) and
 /// `111122223333/public-access-block`.
 ///
 /// Records refer to each other by ids, so a new name changes three of them and not all members of a group. A relation is kept
