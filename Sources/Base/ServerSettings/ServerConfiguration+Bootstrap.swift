@@ -1,7 +1,7 @@
 import TextFormats
 
 extension ServerConfiguration {
-    /// What a new service has from the beginning on. What exists already is left as it is.
+    /// Items that the service creates once, and keeps in step with later edits.
     package struct Bootstrap: Sendable, Equatable {
         package struct Policy: Sendable, Equatable {
             package var name: String
@@ -35,6 +35,8 @@ extension ServerConfiguration {
 
         /// Where all this stands, if that is a file of its own.
         package var file: String?
+        /// Whether there is a file, or any of the four lists, even an empty one. Only then is a missing item a removed one.
+        package var hasLists = false
         package var policies: [Policy] = []
         package var groups: [Group] = []
         package var users: [User] = []
@@ -65,6 +67,7 @@ struct BootstrapKeys {
     init(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
         file = section.optional("file", .path, environment: "RUSTFS_BOOTSTRAP_FILE")
         readLists(of: section)
+        value.hasLists = file != nil || ["policies", "groups", "users", "buckets"].contains(where: section.has)
         if let file, value.isEmpty {
             reader.section(section.path, inFile: file) { readLists(of: $0) }
             value.file = file.value

@@ -4,8 +4,6 @@ import MetadataState
 
 /// What is kept in the access records besides what IAM keeps there, and how any of it is changed.
 extension IAMStore {
-    private static var notePrefix: String { "note/" }
-
     /// See `AccessEditor.edit`. - Parameter grounds: of the last decision.
     func changing<Answer>(
         of owner: AccessOwner = .cluster, isUrgent: Bool = true,
@@ -16,7 +14,12 @@ extension IAMStore {
         do throws(EngineError) {
             result = try await editor.edit(recordsOf: owner, isUrgent: isUrgent) { records async -> Edit in
                 do throws(IAMError) {
-                    let (answer, changes) = try await decide(records)
+                    let (answer, decided) = try await decide(records)
+                    var changes = decided
+                    // Release 1.0.0 cannot have deleted a key from a state that gets its first sealing key now.
+                    if records[SecretSealer.recordKey] == nil, changes.contains(where: { $0.key == SecretSealer.recordKey }) {
+                        changes.append(AccessChange(key: IAMDirectory.bootstrapUpgradeKey, value: []))
+                    }
                     return Edit(answer: .success(answer), changes: changes, grounds: grounds())
                 } catch { return Edit(answer: .failure(error)) }
             }
@@ -31,7 +34,7 @@ extension IAMStore {
         return try result.get()
     }
 
-    private func newestRecords() async throws(IAMError) -> AccessRecords {
+    func newestRecords() async throws(IAMError) -> AccessRecords {
         do throws(EngineError) { _ = try await engine.awaitRead(.linearizable) } catch { throw IAMError(S3Error(error)) }
         return engine.accessRecords
     }
@@ -68,25 +71,6 @@ extension IAMStore {
             do throws(S3Error) { return ((), [retired, try sealer.newKey().change].compactMap { $0 }) } catch {
                 throw IAMError(error)
             }
-        }
-    }
-
-    // MARK: Notes
-
-    /// Names that somebody has noted, and that no call of IAM's API reaches; of the newest state.
-    package func notes() async throws(IAMError) -> Set<String> {
-        var names: Set<String> = []
-        try await newestRecords().forEach(withPrefix: Self.notePrefix) { key, _ in
-            names.insert(String(Substring(key.utf8.dropFirst(Self.notePrefix.utf8.count))))
-        }
-        return names
-    }
-
-    package func setNote(_ name: String, _ isThere: Bool) async throws(IAMError) {
-        let key = Self.notePrefix + name
-        try await changing { records throws(IAMError) in
-            let change = AccessChange(key: key, value: isThere ? [] : nil)
-            return ((), (records[key] != nil) == isThere ? [] : [change])
         }
     }
 }
