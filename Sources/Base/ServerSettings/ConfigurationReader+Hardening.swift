@@ -123,6 +123,7 @@ extension ConfigurationReader {
             files.append(("bootstrap.file", bootstrap.file))
         }
         if case .file(let path) = configuration.admin.token { files.append(("admin.token_file", path)) }
+        if case .file(let path) = configuration.admin.metricsToken { files.append(("admin.metrics_token_file", path)) }
         if Self.holdsSecret(root), Self.isReadableByAll(file) {
             report(
                 .warning, at: .file(path: file, line: nil), key: nil,
@@ -146,7 +147,7 @@ extension ConfigurationReader {
         switch node {
         case .mapping(let mapping)?:
             mapping.contains { key, value in
-                let isSecret = ["secret_key", "secret", "token", "session_token"].contains(key.string)
+                let isSecret = ["secret_key", "secret", "token", "metrics_token", "session_token"].contains(key.string)
                 if key.string == "proxy", value.scalar?.string.contains("@") == true { return true }
                 return isSecret && value.scalar?.string.isEmpty == false || holdsSecret(value)
             }

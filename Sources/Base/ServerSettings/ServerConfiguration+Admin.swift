@@ -8,6 +8,8 @@ struct AdminKeys {
     var hosts: [Located<String>]
     var token: Located<String>?
     var tokenFile: Located<CredentialFile>?
+    var metricsToken: Located<String>?
+    var metricsTokenFile: Located<CredentialFile>?
     var tls: (certificate: Located<String>?, key: Located<String>?, clientAuthority: Located<String>?)?
 
     init(reading section: ConfigurationSection) {
@@ -17,6 +19,9 @@ struct AdminKeys {
         hosts = section.values("hosts", .domain, environment: "RUSTFS_ADMIN_HOSTS")
         token = section.optional("token", .adminToken, environment: "RUSTFS_ADMIN_TOKEN")
         tokenFile = section.optional("token_file", .file(CredentialFile.adminToken), environment: "RUSTFS_ADMIN_TOKEN_FILE")
+        metricsToken = section.optional("metrics_token", .adminToken, environment: "RUSTFS_ADMIN_METRICS_TOKEN")
+        metricsTokenFile = section.optional(
+            "metrics_token_file", .file(CredentialFile.adminToken), environment: "RUSTFS_ADMIN_METRICS_TOKEN_FILE")
         tls = section.optionalSection("tls") { tls in
             (
                 tls.required("certificate_file", .path), tls.required("private_key_file", .path),
@@ -34,7 +39,8 @@ struct AdminKeys {
                 return Admin.TLS(
                     certificateFile: certificate.value, privateKeyFile: key.value,
                     clientAuthorityFile: files.clientAuthority?.value)
-            })
+            },
+            metricsToken: metricsTokenFile.map { .file($0.value.path) } ?? metricsToken.map { .text($0.value) })
     }
 
     func check(_ reader: ConfigurationReader) {
@@ -43,6 +49,11 @@ struct AdminKeys {
             reader.checkReadable(file)
         }
         reader.checkOnce(token, tokenFile, what: "token")
+        reader.checkOnce(metricsToken, metricsTokenFile, what: "token")
+        let administering = tokenFile?.value.secret ?? token?.value
+        let sameness = "is the admin token, so its holder could administer the cluster; generate another one"
+        if let metricsToken, metricsToken.value == administering { reader.report(about: metricsToken, sameness) }
+        if let file = metricsTokenFile, file.value.secret == administering { reader.report(about: file, sameness) }
     }
 }
 

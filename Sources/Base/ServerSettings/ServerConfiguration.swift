@@ -119,6 +119,8 @@ extension ServerConfiguration {
         package var token: Token?
         /// `nil`: the address speaks plain HTTP.
         package var tls: TLS?
+        /// Shows the names in the metrics and the status, and allows nothing else.
+        package var metricsToken: Token?
     }
 
     /// The endpoint of gRPC, for the same accounts and users as S3.
