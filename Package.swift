@@ -138,7 +138,7 @@ let package = Package(
                 "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
                 "PromotionCore", "Raft", "ReplicaCore", "Replication", "RequestLog", "S3API", "ServerSettings",
                 "SharedOperations",
-                "TLSCertificates", "Telemetry", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+                "TLSCertificates", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),

@@ -12,10 +12,13 @@ info:
     reading them, a request without TLS must have a `Host` that an outsider cannot own (see operations/admin.md). Otherwise the
     response is 421 with the code `UnknownHost`.
 
+    `/metrics` and `/metadata/status` name buckets, accounts and stores only to administrators and to the holder of
+    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see operations/monitor.md).
+
     `POST /join` requires a join token, and accepts no other credentials.
     All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
-    `admin.tls.client_ca_file` is set, a client certificate. If neither is configured, they are available only to the local
-    machine on a loopback address, and return 403 elsewhere. The node logs every call.
+    `admin.tls.client_ca_file` is set, a client certificate. If neither is configured, they are available only to the server's
+    user and root, on a loopback address and without a proxy. Others get 403. The node logs every call.
 
     Times are written as in RFC 3339, such as `2026-12-24T18:00:00Z`.
 
@@ -1596,6 +1599,7 @@ components:
       required: [node_id, state, term, commit_index, applied_index, last_index, version, supported_version, digest, nodes, bodies]
       additionalProperties: false
       properties:
+        names_hidden: { type: boolean, description: Present if names or texts were replaced because the caller has shown no credentials. }
         snapshot_export: { $ref: "#/components/schemas/SnapshotExport" }
         restore: { $ref: "#/components/schemas/Restore" }
         lifecycle: { $ref: "#/components/schemas/Lifecycle" }

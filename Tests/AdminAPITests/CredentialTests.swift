@@ -108,7 +108,7 @@ struct CredentialTests {
     @Test(
         "Without credentials only this machine is let in, and no web page in its browser",
         arguments: [
-            (true, "127.0.0.1:9100", 200), (true, "localhost", 200), (true, "evil.example", 421), (true, "10.1.2.3", 421),
+            (true, "127.0.0.1:9100", 200), (true, "localhost:9100", 200), (true, "evil.example", 421), (true, "10.1.2.3", 421),
             (true, "localhost:evil.example", 421), (false, "127.0.0.1:9100", 403),
         ])
     func local(isLoopback: Bool, host: String, status: Int) async {

@@ -29,11 +29,13 @@ struct OperationBench {
     }
 
     static func credentials(
-        _ token: String?, certificates: Bool = false, loopback: Bool = false, hosts: [String] = []
+        _ token: String?, certificates: Bool = false, loopback: Bool = false, hosts: [String] = [],
+        peer: LocalPeer? = LocalPeer(user: 0, port: 9100)
     ) -> AdminCredentials {
         var source: AdminCredentials.TokenSource?
         if let token { source = { .success(Array(token.utf8)) } }
-        return AdminCredentials(token: source, acceptsCertificates: certificates, isLoopback: loopback, hostNames: hosts)
+        return AdminCredentials(
+            token: source, acceptsCertificates: certificates, isLoopback: loopback, hostNames: hosts, localPeer: { _ in peer })
     }
 
     struct Answer {

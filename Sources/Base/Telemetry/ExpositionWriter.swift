@@ -36,9 +36,11 @@ package enum ExpositionFormat: Sendable, Equatable {
 struct ExpositionWriter {
     private var bytes: [UInt8] = []
     private let format: ExpositionFormat
+    private let shown: (_ label: String, _ value: String) -> String
 
-    init(format: ExpositionFormat) {
+    init(format: ExpositionFormat, shown: @escaping (_ label: String, _ value: String) -> String) {
         self.format = format
+        self.shown = shown
         bytes.reserveCapacity(16 << 10)
     }
 
@@ -106,7 +108,7 @@ struct ExpositionWriter {
 
     private mutating func sample(_ name: String, _ labels: MetricLabels, _ value: Double, bound: String? = nil) {
         append(name)
-        var pairs = labels.pairs.map { "\($0.name)=\"\(Self.escaped($0.value, quotes: true))\"" }
+        var pairs = labels.pairs.map { "\($0.name)=\"\(Self.escaped(shown($0.name, $0.value), quotes: true))\"" }
         if let bound { pairs.append("le=\"\(bound)\"") }
         if !pairs.isEmpty { append("{\(pairs.joined(separator: ","))}") }
         append(" \(Self.text(value))\n")

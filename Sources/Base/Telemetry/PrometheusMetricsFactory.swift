@@ -26,9 +26,14 @@ package struct PrometheusMetricsFactory: Sendable {
     }
 
     /// All metrics as text. Thread-safe.
-    package func exposition(format: ExpositionFormat) async -> [UInt8] {
+    ///
+    /// - Parameter shown: what to write for a label's value. It must keep different values apart.
+    package func exposition(
+        format: ExpositionFormat,
+        shown: @escaping @Sendable (_ label: String, _ value: String) -> String = { _, value in value }
+    ) async -> [UInt8] {
         let snapshot = await registry.snapshot()
-        var writer = ExpositionWriter(format: format)
+        var writer = ExpositionWriter(format: format, shown: shown)
         writer.write(snapshot.families, help: snapshot.help, collected: snapshot.collected)
         return writer.finish()
     }

@@ -11,7 +11,8 @@ package import Telemetry
 /// What operators, load balancers and Prometheus ask a node.
 ///
 /// Its pages (metrics, health, version, status) are for every client that reaches the address, but for web pages in a browser
-/// (`AdminHosts`). The operations of `AdminRoute` are for whom `AdminCredentials` lets in, and leave lines in the log (`AdminAudit`).
+/// (`AdminHosts`). Strangers see `Aliases` there instead of names. The operations of `AdminRoute` are for whom `AdminCredentials`
+/// lets in, and leave lines in the log (`AdminAudit`).
 package struct AdminService: HTTPRequestHandler {
     private let version: String
     private let metrics: PrometheusMetricsFactory
@@ -94,10 +95,20 @@ package struct AdminService: HTTPRequestHandler {
             response.headers.add(name: "Allow", value: "GET, HEAD")
             return response
         }
-        if let refusal = refusalOfHost(of: request) { return refusal }
+        let hasCredentials = await credentials.areShown(by: request)
+        if !hasCredentials, let refusal = refusalOfHost(of: request) { return refusal }
+        // To find a local caller's user takes milliseconds, so it is done only if there is something to hide.
+        func isStranger() async -> Bool {
+            if hasCredentials { return false }
+            return await !isFromLocalOperator(request)
+        }
         switch page {
         case .index: return reply(.ok, "text/plain; charset=utf-8", Array(index.utf8), request)
-        case .live: return health("live", or: "failed", because: await livenessFault(), request)
+        case .live:
+            var fault = await livenessFault()
+            // It may quote the configuration.
+            if fault != nil, await isStranger() { fault = "a fault has stopped the node; \(Aliases.hiddenText)" }
+            return health("live", or: "failed", because: fault, request)
         case .ready:
             // Probes may add parameters of their own.
             let reads = request.target.dropFirst(path.count + 1).split(separator: "&").filter { $0.hasPrefix("reads=") }
@@ -108,14 +119,23 @@ package struct AdminService: HTTPRequestHandler {
             return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
             guard let status = await status() else { return error(AdminError.notInCluster, request) }
+            let shown = credentials.aliases.shown(status)
+            if shown != status, await isStranger() { return json(.ok, shown, request) }
             return json(.ok, status, request)
         case .version: return json(.ok, ["name": "rustfs-metadata", "version": version], request)
         case .metrics:
             let accept = request.headers[canonicalForm: "Accept"].joined(separator: ",")
             let format = ExpositionFormat.negotiate(accept: accept)
-            return reply(.ok, format.contentType, await metrics.exposition(format: format), request)
+            let aliases: Aliases? = await isStranger() ? credentials.aliases : nil
+            let page = await metrics.exposition(format: format) { label, value in
+                aliases?.shown(label: label, value: value) ?? value
+            }
+            return reply(.ok, format.contentType, page, request)
         }
     }
+
+    /// Whether the node has no credentials, and the request comes straight from the server's user or root.
+    package func isFromLocalOperator(_ request: HTTPRequest) async -> Bool { await credentials.areNeedless(for: request) }
 
     func status() async -> ClusterStatusDocument? {
         let summary = await node?.summary()

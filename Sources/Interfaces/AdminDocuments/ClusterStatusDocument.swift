@@ -224,6 +224,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var outgoingVoters: [UInt64]?
     /// Nil without a plan.
     package var autopilot: AutopilotDocument?
+    /// True if names or texts were replaced, because the caller has shown no credentials. Else nil.
+    package var namesHidden: Bool?
 
     /// The node that answers would be ready, but has been told to drain.
     package var isDraining: Bool { reason == nil && nodes.contains { $0.id == nodeId && $0.draining == true } }

@@ -130,7 +130,11 @@ extension ConsoleService {
 
     private func begin(_ session: ConsoleSession, _ request: HTTPRequest) async throws(AdminError) -> HTTPResponse {
         do throws(AdminError) {
-            return document(session, try await credential(of: session), request)
+            let caller = try await credential(of: session)
+            if settings.publicKeys.contains(caller.accessKey), await !admin.isFromLocalOperator(request) {
+                throw AdminError.publicCredentials
+            }
+            return document(session, caller, request)
         } catch {
             guard error.code == AdminError.signedOut.code else { throw error }
             throw refusal("The access key or the secret key is wrong, or the key is disabled.", session.accessKey, request)

@@ -23,7 +23,7 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
     let tickets: Tickets
     let signIns: SignInGuard
     let logger: Logger
-    private let admin: AdminService
+    let admin: AdminService
     private let history: RequestHistory
     private let trail: AuditTrail
 

@@ -4,8 +4,10 @@ package import OpenID
 package struct ConsoleSettings: Sendable {
     /// The address is that of the administration endpoint, which gets all other paths.
     package var sharesAddress = true
-    /// Access keys whose secrets are public, unless everybody who reaches the console may administer anyway.
+    /// Access keys whose secrets are public, if the node has credentials or others than this machine reach the console.
     package var barredKeys: Set<String> = []
+    /// Access keys whose secrets are public. Only somebody who may administer the node anyway signs in with them.
+    package var publicKeys: Set<String> = []
     /// The ARNs that notifications of buckets may name.
     package var webhooks: [String] = []
     /// Whoever signs in by the provider assumes the first of the roles (ARNs) that trusts them.

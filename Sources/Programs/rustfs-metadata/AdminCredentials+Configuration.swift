@@ -7,27 +7,30 @@ import RustFSMetadata
 import ServerSettings
 
 extension AdminCredentials {
-    /// A file is read anew for each request, so that a token ends when the file has another one. Administrators ask seldom.
-    init(_ configuration: ServerConfiguration, at address: NetworkAddress, _ logger: Logger) {
+    init(_ configuration: ServerConfiguration, at address: NetworkAddress, masterSecret: String?, _ logger: Logger) {
         let admin = configuration.admin
-        let source: TokenSource? =
-            switch admin.token {
-            case nil: nil
-            case .text(let text): { .success(Array(text.utf8)) }
-            case .file(let path):
-                {
-                    let token = await Self.token(in: AbsolutePath.of(path))
-                    if case .failure(let failure) = token {
-                        logger.error(
-                            "The admin token cannot be read",
-                            metadata: ["path": "\(path)", "error": "\(failure.detail)"])
-                    }
-                    return token
-                }
-            }
         self.init(
-            token: source, acceptsCertificates: admin.tls?.clientAuthorityFile != nil, isLoopback: address.isLoopback,
-            hostNames: Self.hostNames(configuration) + [address.host])
+            token: admin.token.map { Self.source($0, failure: "The admin token cannot be read", logger) },
+            metricsToken: admin.metricsToken.map { Self.source($0, failure: "The metrics token cannot be read", logger) },
+            acceptsCertificates: admin.tls?.clientAuthorityFile != nil, isLoopback: address.isLoopback,
+            hostNames: Self.hostNames(configuration) + [address.host], aliasSecret: masterSecret)
+    }
+
+    /// A file is read anew for each request, so that a token ends when the file has another one. Administrators ask seldom.
+    private static func source(_ token: ServerConfiguration.Admin.Token, failure message: Logger.Message, _ logger: Logger)
+        -> TokenSource
+    {
+        switch token {
+        case .text(let text): return { .success(Array(text.utf8)) }
+        case .file(let path):
+            return {
+                let found = await Self.token(in: AbsolutePath.of(path))
+                if case .failure(let failure) = found {
+                    logger.error(message, metadata: ["path": "\(path)", "error": "\(failure.detail)"])
+                }
+                return found
+            }
+        }
     }
 
     /// Names that the operator has given to this node and to those beside it, and the one that the machine has.

@@ -346,7 +346,9 @@ extension Node {
                 eventualReadiness: { await status.readiness(of: backend.engine, forEventualReads: true) },
                 livenessFault: { recovery.livenessFault(after: await backend.engine.fault()) },
                 node: node, access: access, tenants: { TenantDocument.all(backend.gate.figures) },
-                credentials: AdminCredentials(configuration, at: address, logger), requests: server.requests, logger: logger)
+                credentials: AdminCredentials(
+                    configuration, at: address, masterSecret: backend.s3Handler.configuration.masterSecrets.first, logger),
+                requests: server.requests, logger: logger)
         }
         func listener(_ handler: some HTTPRequestHandler, at address: NetworkAddress) -> HTTPServer {
             HTTPServer(
@@ -359,6 +361,8 @@ extension Node {
         guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil, node.disks) }
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
+        let accounts = [configuration.s3.root] + configuration.s3.users
+        settings.publicKeys = Set(accounts.filter(\.usesPublicCredentials).map(\.accessKey))
         settings.heldBodyCount = { backend.engine.bodies.heldCount }
         let console = ConsoleService(
             settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,

@@ -5,7 +5,7 @@ extension AdminCredentials {
     /// Lets the request in, or says why not (RFC 6750, section 3: `Bearer`).
     func check(_ request: HTTPRequest) async throws(AdminError) -> AdminCaller {
         if acceptsCertificates, let subject = request.peerCertificate { return .certificate(subject) }
-        guard token != nil || acceptsCertificates else { return try checkLocal(request) }
+        guard token != nil || acceptsCertificates else { return try await checkLocal(request) }
         let fields = request.headers["Authorization"]
         guard let token, fields.count == 1, let given = Self.bearer(fields[0]) else { throw unauthorized(nil) }
         switch await token() {
@@ -17,6 +17,23 @@ extension AdminCredentials {
                 "This node cannot read its admin token (admin.token_file), so it rejects all callers. See its log for the cause."
             )
         }
+    }
+
+    /// Whether the request has a certificate or either token.
+    func areShown(by request: HTTPRequest) async -> Bool {
+        if acceptsCertificates, request.peerCertificate != nil { return true }
+        let fields = request.headers["Authorization"]
+        guard fields.count == 1, let given = Self.bearer(fields[0]) else { return false }
+        for case let source? in [metricsToken, token] {
+            if case .success(let expected) = await source(), Self.isEqual(given, expected) { return true }
+        }
+        return false
+    }
+
+    /// Whether the caller may administer the node without showing anything.
+    func areNeedless(for request: HTTPRequest) async -> Bool {
+        guard token == nil, !acceptsCertificates else { return false }
+        return (try? await checkLocal(request)) != nil
     }
 
     private func unauthorized(_ detail: String?) -> AdminError {
@@ -33,8 +50,8 @@ extension AdminCredentials {
             headers: ["WWW-Authenticate": challenge])
     }
 
-    /// A caller on a loopback address is on this machine, or is a web page in its browser.
-    private func checkLocal(_ request: HTTPRequest) throws(AdminError) -> AdminCaller {
+    /// A caller on a loopback address may be any user of this machine, a web page in a browser, or the visitor of a proxy.
+    private func checkLocal(_ request: HTTPRequest) async throws(AdminError) -> AdminCaller {
         guard isLoopback else {
             throw AdminError(
                 .forbidden, "AccessDisabled",
@@ -42,7 +59,24 @@ extension AdminCredentials {
             )
         }
         if let refusal = hosts.refusal(of: request) { throw refusal }
+        guard let peer = await localPeer(request) else {
+            throw Self.stranger("The node cannot find the caller's socket in /proc/self/net. Connect to it directly")
+        }
+        guard peer.isOperator else {
+            throw Self.stranger(
+                "This request comes from user \(peer.user). Run the command as one of them, for example with sudo")
+        }
+        if let sign = peer.signOfProxy(in: request) {
+            throw Self.stranger("This request seems to come through a proxy, because it uses \(sign). Connect directly")
+        }
         return .local
+    }
+
+    private static func stranger(_ reason: String) -> AdminError {
+        AdminError(
+            .forbidden, "CredentialsRequired",
+            "Without an admin token, only the server's own user and root may administer this node. \(reason), or set admin.token_file and send that token."
+        )
     }
 
     /// The scheme's name is in any case (RFC 9110, section 11.1).

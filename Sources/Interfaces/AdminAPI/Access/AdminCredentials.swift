@@ -1,3 +1,5 @@
+import HTTP1Server
+
 /// Whom the administration interface lets in.
 package struct AdminCredentials: Sendable {
     /// The token that counts now. It may read a file, and suspends meanwhile. Where it cannot be read, no caller is let in.
@@ -5,18 +7,30 @@ package struct AdminCredentials: Sendable {
 
     /// Nil: none is configured.
     let token: TokenSource?
+    /// Shows the names in the metrics and the status, and allows nothing else.
+    let metricsToken: TokenSource?
     /// A certificate was asked for, and one that was shown is of an authority of ours.
     let acceptsCertificates: Bool
-    /// Without a token and without certificates every caller is let in: only this machine reaches the address.
+    /// Without a token and without certificates the server's user and root are let in, whom the kernel can tell from others.
     let isLoopback: Bool
     /// For which hosts a request may be that shows neither.
     let hosts: AdminHosts
+    let localPeer: LocalPeer.Source
+    let aliases: Aliases
 
     /// - Parameters:
     ///   - token: nil: there is none.
     ///   - hostNames: as `AdminHosts` takes them.
-    package init(token: TokenSource?, acceptsCertificates: Bool, isLoopback: Bool, hostNames: [String] = []) {
+    ///   - aliasSecret: the same on all nodes.
+    ///   - localPeer: nil: the kernel is asked.
+    package init(
+        token: TokenSource?, metricsToken: TokenSource? = nil, acceptsCertificates: Bool, isLoopback: Bool,
+        hostNames: [String] = [], aliasSecret: String? = nil, localPeer: LocalPeer.Source? = nil
+    ) {
         self.token = token
+        self.metricsToken = metricsToken
+        self.localPeer = localPeer ?? { @Sendable request in await LocalPeer.sender(of: request) }
+        aliases = Aliases(secret: aliasSecret)
         self.acceptsCertificates = acceptsCertificates
         self.isLoopback = isLoopback
         hosts = AdminHosts(names: hostNames, isLoopback: isLoopback)
@@ -40,7 +54,7 @@ package struct AdminCredentialsFailure: Error, Sendable {
 enum AdminCaller: Sendable, Equatable {
     case token
     case certificate(String)
-    /// From this machine, where no credentials are configured.
+    /// The server's user or root, where no credentials are configured.
     case local
     /// Signed in to the console, with this ARN.
     case console(String)

@@ -125,6 +125,9 @@ struct Status: AdminCommand {
             if let count = counts.partTasks, count > 0 { lines += ["", "Background tasks on parts: \(count)"] }
             if counts.censusRunning { lines += ["", ReleasedCommands.censusNotice] }
         }
+        if status.namesHidden == true {
+            lines += ["", "Names and details are hidden. Pass --token-file, or use sudo if the node has no token."]
+        }
         return lines
     }
 }

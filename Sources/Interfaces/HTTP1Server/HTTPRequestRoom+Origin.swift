@@ -1,0 +1,26 @@
+package import NIOCore
+
+/// What only the connection knows about where a request comes from.
+package struct HTTPRequestOrigin: Sendable {
+    /// The server's end.
+    package var localAddress: SocketAddress
+    package var isHTTP10: Bool
+}
+
+extension HTTPRequestRoom {
+    /// Nil if the connection has ended, even if only the kernel knows it yet. Another connection may then have the same addresses.
+    package func origin() async -> HTTPRequestOrigin? {
+        try? await connection.loop.eventLoop.submit { connection.origin }.get()
+    }
+}
+
+extension HTTPConnection {
+    fileprivate var origin: HTTPRequestOrigin? {
+        guard let channel = context?.channel, let address = channel.localAddress,
+            let info = try? channel.syncOptions?.getOption(.tcpOption(.tcp_info))
+        else { return nil }
+        // The first byte of `tcp_info` is the state: 1 is ESTABLISHED, and 8 is CLOSE_WAIT, after the client has finished sending.
+        let state = UInt8(truncatingIfNeeded: info.littleEndian)
+        return state == 1 || state == 8 ? HTTPRequestOrigin(localAddress: address, isHTTP10: exchange.isHTTP10) : nil
+    }
+}
