@@ -11,7 +11,7 @@ from machines import IMAGE, KEYS, PACKAGES, ROOT, VERSION, isolated, wait_until
 
 @pytest.fixture
 def machine(tmp_path):
-    variables = KEYS | {"RUSTFS_ADMIN_TOKEN": secrets.token_hex(32), "RUSTFS_CLUSTER_SECRET": secrets.token_hex(32)}
+    variables = KEYS | {f"RUSTFS_{name}": secrets.token_hex(32) for name in ("ADMIN_TOKEN", "ADMIN_METRICS_TOKEN", "CLUSTER_SECRET")}
     (tmp_path / ".env").write_text("".join(f"{name}={value}\n" for name, value in variables.items()))
     # Debian's crun refuses machines with both versions of cgroups, and not every root may raise limits.
     (tmp_path / "containers.conf").write_text("""

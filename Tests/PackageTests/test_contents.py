@@ -79,6 +79,7 @@ def test_the_man_page_and_the_completions_know_what_the_help_knows(deb, name):
 def test_the_server_accepts_every_configuration_that_is_shipped(deb, scratch):
     secret = "0123456789abcdef" * 4
     (scratch / "admin-token").write_text(secret)
+    (scratch / "metrics-token").write_text(secret[::-1])
     pods = next(yaml.safe_load_all((PACKAGES / "kubernetes.yaml").read_text()))["data"].values()
     for text, *variables in [
         [(deb / "etc/rustfs-metadata/server.yaml").read_text().replace("/etc/rustfs-metadata", str(scratch))],

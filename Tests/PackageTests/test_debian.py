@@ -70,7 +70,7 @@ def test_install_upgrade_remove_and_purge(debian):
     assert unit("UnitFileState") == "enabled"
     assert debian("ps", "-o", "user=", unit("MainPID")) == "rustfs"
     assert debian("sh", "-c", f"cd {ETC}; stat -c '%n %U:%G %a' *").splitlines() == [
-        "admin-token root:rustfs 640", "credentials root:root 600", "server.yaml root:rustfs 640"]
+        "admin-token root:rustfs 640", "credentials root:root 600", "metrics-token root:rustfs 640", "server.yaml root:rustfs 640"]
     assert debian("dpkg", "--verify", NAME) == ""
     assert debian.s3("first", put="", keys=keys) == debian.s3("first/hour", put="kept", keys=keys) == ""
     assert "InvalidAccessKeyId" in debian.s3("first/hour", keys=PUBLIC_KEYS)

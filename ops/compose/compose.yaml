@@ -3,6 +3,7 @@ x-environment: &environment
   RUSTFS_ACCESS_KEY: ${RUSTFS_ACCESS_KEY:?set it in .env}
   RUSTFS_SECRET_KEY: ${RUSTFS_SECRET_KEY:?set it in .env}
   RUSTFS_ADMIN_TOKEN: ${RUSTFS_ADMIN_TOKEN:?set it in .env}
+  RUSTFS_ADMIN_METRICS_TOKEN: ${RUSTFS_ADMIN_METRICS_TOKEN:?set it in .env}
   RUSTFS_CLUSTER_SECRET: ${RUSTFS_CLUSTER_SECRET:?set it in .env}
 
 x-node: &node

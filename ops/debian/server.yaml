@@ -19,6 +19,8 @@ s3:
 admin:
   address: "127.0.0.1:9100"
   token_file: /etc/rustfs-metadata/admin-token
+  # For Prometheus. It allows only reading the metrics and the status.
+  metrics_token_file: /etc/rustfs-metadata/metrics-token
 
 grpc:
   address: "127.0.0.1:9200"

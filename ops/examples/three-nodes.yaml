@@ -28,6 +28,8 @@ tls:
 admin:
   address: "0.0.0.0:9100"
   token_file: /etc/rustfs-metadata/admin-token
+  # Another token, with which Prometheus sees the names of buckets, accounts and stores:
+  # metrics_token_file: /etc/rustfs-metadata/metrics-token
   tls:
     certificate_file: /etc/rustfs-metadata/server.crt
     private_key_file: /etc/rustfs-metadata/server.key

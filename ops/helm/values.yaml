@@ -23,6 +23,11 @@ backup:
   enabled: false
   # In UTC.
   schedule: "0 2 * * *"
+podMonitor:
+  # Needs the Prometheus Operator, and RUSTFS_ADMIN_METRICS_TOKEN in the secret rustfs.
+  enabled: false
+  # Those by which your Prometheus selects its monitors.
+  labels: {}
 readers:
   # Needs the secret rustfs-reader-token.
   enabled: false
