@@ -1,6 +1,7 @@
 """Operators make users, keys and policies with `rustfs-admin`, or have the configuration make them; S3 clients use them."""
 
 import datetime
+import functools
 import json
 import subprocess
 import time
@@ -152,6 +153,47 @@ def test_why_something_is_denied(admin):
     # The name of an operation that is no action.
     assert "s3:PutObject  *" in admin(*asked[:4], "--action", "UploadPart", code=1)
     admin("user", "delete", "grace", "--force")
+
+
+def test_a_simulation_decides_as_the_request_does(admin, server, s3, bucket, tmp_path):
+    admin("user", "create", "ivan", "--policy", "readwrite")
+    ivan = make_client(server, new_key(admin, "--user", "ivan"))
+
+    def check(bucket, key, reason, *options, is_allowed=False):
+        read = functools.partial(ivan.get_object, Bucket=bucket, Key=key)
+        assert read() if is_allowed else denied(read)
+        asked = ("iam", "simulate", "--user", "ivan", "--action", "GetObject", "--resource", f"{bucket}/{key}")
+        assert reason in admin(*asked, *options, code=0 if is_allowed else 1)
+        return asked
+
+    def policy(effect, *conditions):
+        statement = {"Effect": effect, "Principal": "*", "Action": "s3:GetObject"}
+        statements = [{**statement, "Resource": f"arn:aws:s3:::{resource}", **more} for resource, more in conditions]
+        return json.dumps({"Version": "2012-10-17", "Statement": statements})
+
+    for key in ("open", "tagged", "secure", "remote"):
+        s3.put_object(Bucket=bucket, Key=key, Tagging=f"kind={key}")
+    s3.put_bucket_policy(Bucket=bucket, Policy=policy(
+        "Deny", (f"{bucket}/*", {"Condition": {"StringEquals": {"s3:ExistingObjectTag/kind": "tagged"}}}),
+        (f"{bucket}/secure", {"Condition": {"Bool": {"aws:SecureTransport": "false"}}}),
+        (f"{bucket}/remote", {"Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.1"}}})))
+    check(bucket, "open", "allows", is_allowed=True)
+    check(bucket, "tagged", "statement 1 of the bucket policy")
+    check(bucket, "remote", "statement 3 of the bucket policy", "--context", "aws:SourceIp=127.0.0.1")
+    asked = check(bucket, "secure", "statement 2 of the bucket policy")
+    (tmp_path / "policy").write_text(policy("Deny", (f"{bucket}/other", {})))
+    admin(*asked, "--bucket-policy", tmp_path / "policy")
+
+    alice, theirs = make_client(server, "alice"), f"{bucket}-theirs"
+    alice.create_bucket(Bucket=theirs, ObjectOwnership="ObjectWriter")
+    alice.put_object(Bucket=theirs, Key="private")
+    alice.put_object(Bucket=theirs, Key="public", ACL="public-read")
+    check(theirs, "private", "no resource-based policy")
+    check(theirs, "public", "allows", is_allowed=True)
+    alice.put_bucket_policy(Bucket=theirs, Policy=policy("Allow", (f"{theirs}/*", {})))
+    alice.put_public_access_block(Bucket=theirs, PublicAccessBlockConfiguration={"RestrictPublicBuckets": True})
+    check(theirs, "public", "public access block")
+    admin("user", "delete", "ivan", "--force")
 
 
 def test_roles(admin, server, tmp_path):

@@ -11,7 +11,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package let engine: Engine
     package let credentials: S3CredentialStore
     package let levels: LevelSettings
-    private let region: String
+    let region: String
     private let documents = DocumentCache()
     private let workers = AccountWorkers()
     private let editor: AccessEditor<Engine>
@@ -272,7 +272,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         }
     }
 
-    private func withAccountBlock(_ rules: BucketRules, of owner: Owner, in records: AccessRecords? = nil) -> BucketRules {
+    func withAccountBlock(_ rules: BucketRules, of owner: Owner, in records: AccessRecords? = nil) -> BucketRules {
         guard rules.mayAdmitEveryone, let block = (records ?? engine.accessRecords).publicAccessBlock(of: owner) else {
             return rules
         }
@@ -467,7 +467,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     }
 
     /// The bucket and its documents, both of one state.
-    private func lookUp(_ name: String, read: ReadOptions) async throws(EngineError) -> (
+    func lookUp(_ name: String, read: ReadOptions) async throws(EngineError) -> (
         bucket: BucketInfo, documents: CompiledDocuments?
     ) {
         for _ in 0..<Self.repetitionCountMax {

@@ -61,13 +61,10 @@ extension Call {
         let work = (policies.identity.count + 2) * Self.documentByteCountMax * (byteCount + 1)
         let countMax = max(1, Self.simulationWorkMax / work)
         let page = try page(items, countMax: countMax, byteCount: \IAMValue.textByteCount) { request -> IAMValue? in
-            var missing: Set<String> = []
-            let decision = policies.decide(request) { key in
-                let value = context.value(of: key)
-                if value == nil { missing.insert(key.text) }
-                return value
-            }
-            return decision.answer(request, missing: missing.sorted())
+            let decision =
+                self.request.simulator?(request, policies, context.value(of:))
+                ?? SimulatedDecision(request, by: policies, context: context.value(of:))
+            return decision.answer(request)
         }
         return IAMOutcome(page.answer("EvaluationResults"))
     }
@@ -137,8 +134,8 @@ private struct SimulatedContext {
     }
 }
 
-extension Decision {
-    fileprivate func answer(_ request: Request, missing: [String]) -> IAMValue {
+extension SimulatedDecision {
+    fileprivate func answer(_ request: Request) -> IAMValue {
         let verdict =
             switch outcome {
             case .allowed: "allowed"
@@ -151,7 +148,7 @@ extension Decision {
         return [
             "EvalActionName": .text(request.action.name), "EvalResourceName": .text(request.resource),
             "EvalDecision": .text(verdict), "MatchedStatements": .list(statement.map { [$0] } ?? []),
-            "MissingContextValues": .list(missing.map { .text($0) }), "Explanation": .text(why),
+            "MissingContextValues": .list(missingKeys.sorted().map { .text($0) }), "Explanation": .text(why),
         ]
     }
 }
@@ -161,7 +158,7 @@ extension Policy {
     fileprivate var sourceType: String {
         if name.hasPrefix("arn:aws:iam::aws:") { return "aws-managed" }
         if name.hasPrefix("arn:") { return "user-managed" }
-        if name == "ResourcePolicy" { return "resource" }
+        if case .bucket = kind { return "resource" }
         return ["user", "group", "role"].first { name.hasPrefix("\($0)_") } ?? "none"
     }
 }

@@ -28,6 +28,8 @@ package struct IAMRequest {
     package var sessionToken: (Session) -> String
     /// What a verified token of an identity provider says; AssumeRoleWithWebIdentity needs it.
     package var webIdentity: WebIdentity?
+    /// Nil: as on AWS, a simulation sees only the policies of IAM and those in its parameters.
+    package var simulator: RequestSimulator?
 
     package init(
         _ action: String, _ parameters: [(name: String, value: String)], caller: Caller, millisecondsSince1970: Int,
@@ -45,6 +47,9 @@ package struct IAMRequest {
 
     /// Of a policy that is put.
     package static var documentByteCountMax: Int { Call.documentByteCountMax }
+
+    /// Pairs of an action and a resource in one simulation.
+    package static var simulationCountMax: Int { Call.simulationCountMax }
 
     /// Whose action it is, which decides the namespace of the answer; nil if nobody's here.
     package static func service(of action: String) -> Action.Service? { Route.all[action]?.action.service }

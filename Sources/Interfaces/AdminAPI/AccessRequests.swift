@@ -14,6 +14,8 @@ package struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
     let owners: [Owner]
     /// Milliseconds UTC.
     let clock: @Sendable () -> UInt64
+    /// Lets simulations see the stored buckets. `isSecure`: the S3 endpoint has TLS.
+    package var s3: (access: AccessDecider<Engine>, isSecure: Bool)?
 
     package init(store: IAMStore<Engine>, owners: [Owner], clock: @escaping @Sendable () -> UInt64) {
         (self.store, self.owners, self.clock) = (store, owners, clock)
@@ -26,12 +28,17 @@ package struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
             do throws(IAMError) { try await store.resetSealingKey() } catch { throw AdminError(error) }
             return .fields([:])
         }
-        let call = IAMCall(
+        var call = IAMCall(
             request.action, request.parameters.map { (name: $0.key, value: $0.value) },
             // No key of the configuration has this name; nothing looks at it but whether it is there.
             identity: S3Identity(accessKey: "(administrator)", owner: try owner(request.account)),
             nowMilliseconds: clock())
-        do throws(IAMError) { return AccessValue(try await store.perform(call)) } catch { throw AdminError(error) }
+        do throws(IAMError) {
+            if call.action == "SimulatePrincipalPolicy", let s3 {
+                call.simulator = try await s3.access.simulator(for: call, isSecure: s3.isSecure)
+            }
+            return AccessValue(try await store.perform(call))
+        } catch { throw AdminError(error) }
     }
 
     private func owner(_ account: String?) throws(AdminError) -> Owner {

@@ -169,7 +169,8 @@ private struct Node: Service {
     ) async throws {
         let status = NodeStatus()
         let certificates = try NodeCertificates(configuration, peers: backend.coordinator.peerCertificates)
-        let access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
+        var access = AccessRequests(store: backend.s3Handler.iam, owners: configuration.s3.owners) { backend.engine.time.now }
+        access.s3 = (backend.s3Handler.operations.access, configuration.tls != nil)
         let front = MinIOPaths(before: backend.s3Handler) { [recovery] probe in
             switch probe {
             case .live: return recovery.livenessFault(after: await backend.engine.fault()) == nil

@@ -12,6 +12,8 @@ package struct IAMCall: Sendable {
     package var nowMilliseconds: UInt64
     /// What conditions ask of the connection.
     package var context: @Sendable (ContextKey) -> ContextValue?
+    /// See `AccessDecider.simulator`.
+    package var simulator: RequestSimulator?
 
     package init(
         _ action: String, _ parameters: [(name: String, value: String)], identity: S3Identity, nowMilliseconds: UInt64,
@@ -98,6 +100,7 @@ extension IAMStore {
         request.allowsLongerTokens = engine.canStore(.accessScopes)
         request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
+        request.simulator = call.simulator
         request.webIdentity = webIdentity
         let owner = AccessOwner(caller.principal.account ?? "")
         request.room = room(of: owner, in: records)

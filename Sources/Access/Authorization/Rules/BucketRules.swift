@@ -111,8 +111,7 @@ extension BucketRules {
             return .dependsOnObject
         }
         guard outcome == .allowed else { return .refused }
-        guard needed.action == .listenBucketNotification || needed.action == .readReleasedBodies else { return .admitted }
-        // Events and released bodies show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of them.
+        guard needed.action.showsKeys else { return .admitted }
         let listing = request.listing(.listObjectsV2, prefix: request.options[.prefix])
         let ofListing = self.outcome(listing, .bucket(.listBucket), key: [], in: bucket, of: owner, object: nil)
         return ofListing == .explicitlyDenied ? .refused : .admitted
@@ -128,23 +127,9 @@ extension BucketRules {
         let isOwn = request.identity.owner.canonicalID == owner.canonicalID
         let bucketAccount = ownerAccount ?? (isOwn ? principal.account : nil) ?? AccountID(of: owner).text
         var policies = request.identity.recorded?.caller.policies ?? Policies()
-        if isPublic, publicAccessBlock.contains(.restrictPublicBuckets), principal.account != bucketAccount {
-            return .implicitlyDenied
-        }
-        policies.resource = policy
-        var resourceAccount = bucketAccount
-        if ownership != .bucketOwnerEnforced {
-            var list = accessControlList
-            if needed.resource == .newObject {
-                list = list.forNewObject
-            } else if action.isOfObjectOwner {
-                guard let object = object?.info else { return nil }
-                list = AccessControlList(stored: object.attributes.accessControlList)
-                resourceAccount = AccountID(of: object.owner).text
-                policies.isResourceForeign = object.owner.canonicalID != owner.canonicalID
-            }
-            if publicAccessBlock.contains(.ignorePublicACLs) { list = list.toAccounts }
-            policies.accessControlList = list
+        if blocks(principal, inAccount: bucketAccount) { return .implicitlyDenied }
+        guard let resourceAccount = add(to: &policies, for: needed, of: owner, account: bucketAccount, object: object) else {
+            return nil
         }
         let resource = Request.arn(bucket: bucket, keyBytes: needed.resource == .bucket ? nil : key)
         let asked = Request(principal: principal, action: action, resource: resource, resourceAccount: resourceAccount)
@@ -175,6 +160,44 @@ extension BucketRules {
         }
         return dependsOnObject ? nil : decision.outcome
     }
+
+    /// Whether a public access block shuts the caller out, because the policy is public and the caller is a stranger.
+    @inline(__always)
+    func blocks(_ principal: Principal, inAccount bucketAccount: String) -> Bool {
+        isPublic && publicAccessBlock.contains(.restrictPublicBuckets) && principal.account != bucketAccount
+    }
+
+    /// Adds the bucket's policy, and the access control list that counts, to the caller's policies.
+    /// - Returns: the account that owns the resource; nil: it depends on the object.
+    @inline(__always)
+    func add(
+        to policies: inout Policies, for needed: NeededAction, of owner: Owner, account bucketAccount: String,
+        object: FoundObject?
+    ) -> String? {
+        policies.resource = policy
+        guard ownership != .bucketOwnerEnforced else { return bucketAccount }
+        var (list, resourceAccount) = (accessControlList, bucketAccount)
+        if needed.resource == .newObject {
+            list = list.forNewObject
+        } else if needed.action.isOfObjectOwner {
+            guard let object = object?.info else { return nil }
+            list = AccessControlList(stored: object.attributes.accessControlList)
+            resourceAccount = AccountID(of: object.owner).text
+            policies.isResourceForeign = object.owner.canonicalID != owner.canonicalID
+        }
+        if publicAccessBlock.contains(.ignorePublicACLs) { list = list.toAccounts }
+        policies.accessControlList = list
+        return resourceAccount
+    }
+
+    /// For a simulation of a policy that is not stored yet.
+    mutating func replacePolicy(with other: Policy) { (policy, isPublic) = (other, other.isPublic) }
+}
+
+extension Action {
+    /// Events and released bodies show keys. Whoever has denied a listing, with `s3:*` allowed, did not think of them.
+    @inline(__always)
+    var showsKeys: Bool { self == .listenBucketNotification || self == .readReleasedBodies }
 }
 
 extension AccessControlList {
@@ -192,7 +215,7 @@ extension AccessControlList {
 
 extension [ResourceTag] {
     /// Of a condition on tags.
-    fileprivate func value(of key: ContextKey) -> ContextValue? {
+    func value(of key: ContextKey) -> ContextValue? {
         if key.name == .requestObjectTagKeys { return isEmpty ? nil : .list(map(\.key)) }
         return first { $0.key == key.tag }.map { .text($0.value) }
     }

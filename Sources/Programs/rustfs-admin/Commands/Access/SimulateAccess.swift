@@ -9,7 +9,10 @@ struct IAMCommands: ParsableCommand {
 struct SimulateAccess: AccessCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate", abstract: "Show whether a user, a group or a role may perform an action, and why.",
-        discussion: "The exit code is 1 if any action is denied.")
+        discussion: """
+            As for a real request, the bucket's policy, owner, access control lists and public access blocks count, and so do \
+            the object's tags. The exit code is 1 if any action is denied.
+            """)
 
     /// What operations of S3 need whose names are no actions.
     private static let actionsByOperation = [
@@ -40,8 +43,14 @@ struct SimulateAccess: AccessCommand {
             valueName: "resource"))
     var resource: [String] = []
 
-    @Option(help: ArgumentHelp("Also evaluate the bucket policy in this file; - is standard input.", valueName: "file"))
+    @Option(help: ArgumentHelp("Use this bucket policy instead of the stored one; - is standard input.", valueName: "file"))
     var bucketPolicy: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "A condition key of the request, such as s3:prefix=dana/ or aws:SourceIp=10.0.0.7. May be repeated.",
+            valueName: "key=value"))
+    var context: [String] = []
 
     @OptionGroup var options: AccessOptions
 
@@ -60,6 +69,18 @@ struct SimulateAccess: AccessCommand {
             let isARN = name == "*" || name.hasPrefix("arn:")
             parameters["ResourceArns.member.\(index + 1)"] = isARN ? name : "arn:aws:s3:::\(name)"
         }
+        var values: [String: [String]] = [:]
+        for entry in context {
+            guard let sign = entry.firstIndex(of: "="), sign > entry.startIndex else {
+                throw .usage("--context takes a condition key and its value, such as s3:prefix=dana/.")
+            }
+            values[entry[..<sign].lowercased(), default: []].append(String(entry[sign...].dropFirst()))
+        }
+        for (index, (key, texts)) in values.enumerated() {
+            let entry = "ContextEntries.member.\(index + 1)"
+            parameters["\(entry).ContextKeyName"] = key
+            for (place, text) in texts.enumerated() { parameters["\(entry).ContextKeyValues.member.\(place + 1)"] = text }
+        }
         if let bucketPolicy { parameters["ResourcePolicy"] = try LocalFile.policy(bucketPolicy) }
         let results = try await iam.list("SimulatePrincipalPolicy", "EvaluationResults", parameters)
         show(
@@ -70,10 +91,13 @@ struct SimulateAccess: AccessCommand {
                 "DECISION": { $0["EvalDecision"].text == "allowed" ? "allowed" : "denied" },
                 "WHY": { $0["Explanation"].cell },
             ])
+        let missing = Set(results.flatMap { $0["MissingContextValues"].list.map(\.cell) })
+        if connection.output == .table, !missing.isEmpty {
+            Console.warn("The request had no \(missing.sorted().joined(separator: ", ")). Set such keys with --context.")
+        }
         if results.allSatisfy({ $0["EvalDecision"].text == "allowed" }) { return }
-        if connection.output == .table {
-            if resource.isEmpty { Console.warn("Without --resource, only policies that cover all buckets and objects apply.") }
-            if bucketPolicy == nil { Console.warn("A bucket policy is evaluated only with --bucket-policy.") }
+        if connection.output == .table, resource.isEmpty {
+            Console.warn("Without --resource, only policies that cover all buckets and objects apply.")
         }
         throw .verdict(.refused)
     }
