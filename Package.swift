@@ -202,7 +202,7 @@ let package = Package(
 
         module("Sources/Programs/CDispatchGuard"),
         .systemLibrary(name: "CJemalloc", path: "Sources/Programs/CJemalloc", providers: [.apt(["libjemalloc-dev"])]),
-        module("Sources/Programs/ProgramMain", ["KeyValueStore", "ArgumentParser"]),
+        module("Sources/Programs/ProgramMain", ["Addresses", "KeyValueStore", "ArgumentParser"]),
         module(
             "Sources/Programs/SnapshotLocations",
             [

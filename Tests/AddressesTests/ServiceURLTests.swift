@@ -25,7 +25,8 @@ struct ServiceURLTests {
             ("", "does not begin"), ("a.example", "does not begin"), ("ftp://a.example", "does not begin"),
             ("HTTPS://a.example", "does not begin"), ("http://a.example", "not encrypted"), ("https://", "no host"),
             ("https:///a", "no host"), ("https://a:b", "no port number"), ("https://a:1:2", "needs brackets"),
-            ("https://user@a.example", "no host name"), ("https://a.example/#b", "fragment"),
+            ("https://user@a.example", "user name or a password"), ("https://u:p/w#@a.example", "user name or a password"),
+            ("https://a.example/#b", "fragment"),
             ("https://a.example/ b", "fragment"),
             ("http://127.0.0.1.example", "not encrypted"), ("https://[::1", "not closed"),
         ])
@@ -36,5 +37,16 @@ struct ServiceURLTests {
         } catch {
             #expect(error.description.contains(reason), "\(text): \(error)")
         }
+    }
+
+    @Test(
+        "A message that repeats a value loses its secrets, and nothing else",
+        arguments: [
+            ("http://u:p@h/a", "http://…@h/a"), ("s3://u:p/w @?x@b/k", "s3://…@b/k"), ("u:p@h:1", "…@h:1"),
+            ("https://token@h?a=b", "https://…@h?…"), ("https://h/a@b", "https://h/a@b"), ("a@b.example", "a@b.example"),
+            ("arn:aws:iam::1:user/a@b", "arn:aws:iam::1:user/a@b"),
+        ])
+    func hiding(value: String, shown: String) {
+        #expect("is '\(value)'.".hidingCredentials(of: [value]) == "is '\(shown)'.")
     }
 }

@@ -36,7 +36,7 @@ struct OpenIDTests {
             "{issuer: 'http://login.example.com', client_ids: [s3]}",
             "issuer: is 'http://login.example.com', which is not encrypted"
         ),
-        ("{issuer: 'https://a.example/?b', client_ids: [s3]}", "issuer: is 'https://a.example/?b', which has a query"),
+        ("{issuer: 'https://a.example/?b', client_ids: [s3]}", "issuer: is 'https://a.example/?…', which has a query"),
         ("{issuer: 'https://a.example'}", "client_ids: is missing"),
         ("{issuer: 'https://a.example', client_ids: []}", "client_ids: is missing"),
         ("{issuer: 'https://a.example', client_ids: s3}", "client_ids: must be a list"),

@@ -98,7 +98,9 @@ actor ProviderKeys {
 
     private func url(_ address: String) throws(DocumentProblem) -> ServiceURL {
         let url: ServiceURL
-        do throws(AddressProblem) { url = try ServiceURL(address) } catch { throw DocumentProblem("\(address) \(error)") }
+        do throws(AddressProblem) { url = try ServiceURL(address) } catch {
+            throw DocumentProblem("\(address) \(error)".hidingCredentials(of: [address]))
+        }
         guard url.isSecure || !provider.issuer.isSecure else { throw DocumentProblem("\(address) is not encrypted") }
         return url
     }

@@ -17,6 +17,7 @@ package struct NetworkAddress: Sendable, Hashable {
         if let slashes = text.firstRange(of: "://") {
             throw AddressProblem("is a URL; use host:port, without \(text[..<slashes.upperBound])")
         }
+        guard !text.contains("@") else { throw .credentials }
         guard !text.contains("/") else { throw AddressProblem("contains a slash; use host:port, without a path") }
         guard let colon = text.lastIndex(of: ":") else { throw AddressProblem("has no port; use host:port") }
         let digits = text[text.index(after: colon)...]
@@ -96,6 +97,8 @@ extension NetworkAddress: CustomStringConvertible {
 /// Why a text is no address, in the words of a person who mistyped it: to be read after the text.
 package struct AddressProblem: Error, Sendable, Equatable, CustomStringConvertible {
     package var description: String
+
+    package static let credentials = AddressProblem("contains a user name or a password")
 
     init(_ description: String) { self.description = description }
 }

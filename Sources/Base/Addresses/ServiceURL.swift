@@ -10,6 +10,7 @@ package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
 
     /// - Parameter allowsPlainText: `http` to any address, for requests that are signed and carry no token.
     package init(_ text: String, allowsPlainText: Bool = false) throws(AddressProblem) {
+        guard !Self.hasCredentials(text) else { throw .credentials }
         guard text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "#") }) else {
             throw AddressProblem("contains a fragment or characters that are not allowed in a URL")
         }
@@ -32,9 +33,18 @@ package struct ServiceURL: Hashable, Sendable, CustomStringConvertible {
 
     /// Of an S3 server. Many of them have no certificate in their own network.
     package init(s3Endpoint text: String) throws(AddressProblem) {
-        guard !text.contains("@") else { throw AddressProblem("contains a user name or a password") }
+        guard !text.contains("@") else { throw .credentials }
         try self.init(text, allowsPlainText: true)
         guard target == "/" else { throw AddressProblem("has a path or a query") }
+    }
+
+    /// Also with a `/` or a `?` in the password, which leaves the start of that where the port belongs.
+    private static func hasCredentials(_ text: String) -> Bool {
+        guard let slashes = text.firstRange(of: "://"), text.contains("@") else { return false }
+        let authority = text[slashes.upperBound...].prefix { $0 != "/" && $0 != "?" }
+        if authority.contains("@") { return true }
+        guard !authority.hasPrefix("["), let colon = authority.firstIndex(of: ":") else { return false }
+        return UInt16(authority[colon...].dropFirst()) == nil
     }
 
     /// Without `https://`, as ARNs and the keys of conditions name an identity provider.

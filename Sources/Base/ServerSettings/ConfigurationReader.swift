@@ -1,3 +1,4 @@
+import Addresses
 import TextFormats
 import Yams
 
@@ -16,6 +17,8 @@ final class ConfigurationReader {
     /// Of the values that something gave, by key.
     private var origins: [String: ConfigurationOrigin] = [:]
     private var isRecordingOnly = false
+    /// Values that could be URLs with a password, under whichever key.
+    fileprivate var sensitiveValues: [String] = []
 
     init(file: String, environment: [String: String], flags: [String: String]) {
         self.file = file
@@ -28,6 +31,7 @@ final class ConfigurationReader {
         hardening: HardeningTopic? = nil
     ) {
         guard !isRecordingOnly else { return }
+        let message = message.hidingCredentials(of: sensitiveValues)
         diagnostics.append(
             ConfigurationDiagnostic(severity: severity, origin: origin, key: key, message: message, hardening: hardening))
     }
@@ -279,6 +283,9 @@ extension ConfigurationSection {
         let hasPlaceholder = !type.takesMap && Placeholder.isLikely(raw.text.withoutSurroundingSpace)
         let remedy = variable.map { "; remove the key and set \($0) in the environment" } ?? ""
         do {
+            if raw.text.contains("@") || raw.text.contains("?") {
+                reader.sensitiveValues.append(raw.text.withoutSurroundingSpace)
+            }
             let value = try type.parseIgnoringSpace(raw)
             if hasPlaceholder {
                 let message = "seems to contain a placeholder, but \(Placeholder.advice): it is used literally\(remedy)"

@@ -80,6 +80,7 @@ extension ValueType<String> {
     fileprivate static var origin: Self {
         text("URL") { (text) throws(ValueProblem) in
             guard text.wholeMatch(of: #/https?://[A-Za-z0-9._:\[\]-]+/?/#) == nil else { return }
+            if text.contains("@") { throw ValueProblem("\(AddressProblem.credentials)") }
             throw ValueProblem("is '\(text)'; it must look like https://s3.example.com:9000, without a path")
         }
     }

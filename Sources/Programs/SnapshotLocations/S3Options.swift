@@ -32,8 +32,9 @@ package struct S3Options: ParsableArguments, Sendable {
         guard let endpoint = endpoint ?? Self.variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") else {
             throw TransferError(.usage, "An s3:// location needs --s3-endpoint or AWS_ENDPOINT_URL.")
         }
-        guard let url = try? ServiceURL(s3Endpoint: endpoint) else {
-            throw TransferError(.usage, "The S3 endpoint is not valid; use http://host:port or https://host:port.")
+        let url: ServiceURL
+        do { url = try ServiceURL(s3Endpoint: endpoint) } catch {
+            throw TransferError(.usage, "The S3 endpoint is not valid: it \(error). Use http://host:port or https://host:port.")
         }
         guard let access = Self.key("AWS_ACCESS_KEY_ID"), let secret = Self.key("AWS_SECRET_ACCESS_KEY") else {
             throw TransferError(.usage, "An s3:// location needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")

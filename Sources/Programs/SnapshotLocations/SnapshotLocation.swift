@@ -15,6 +15,10 @@ package enum SnapshotLocation: Sendable, Equatable, CustomStringConvertible {
         } else if text.lowercased().hasPrefix("s3://") {
             let path = text.utf8.dropFirst(5)
             let bucket = String(decoding: path.prefix { $0 != UInt8(ascii: "/") }, as: UTF8.self)
+            if bucket.contains(":"), text.contains("@") {
+                throw TransferError(
+                    .usage, "An S3 location cannot contain keys. They belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+            }
             guard !bucket.isEmpty, bucket.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) })
             else { throw TransferError(.usage, "An S3 location is s3://bucket/key. The server belongs in --s3-endpoint.") }
             self = .object(bucket: bucket, key: String(decoding: path.dropFirst(bucket.utf8.count + 1), as: UTF8.self))

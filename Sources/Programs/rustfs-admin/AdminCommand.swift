@@ -2,6 +2,7 @@ import Addresses
 import AdminDocuments
 import ArgumentParser
 import NIOHTTP1
+import ProgramMain
 import TextFormats
 
 /// A subcommand: it asks, and shows what comes.
@@ -44,8 +45,10 @@ extension AdminFailure {
     /// - Returns: what the program ends with.
     func show(as output: ConnectionOptions.Output) -> ExitCode {
         if case .verdict = self { return exitCode }
-        if output == .json { Console.write(bytes: AdminJSON.encode(document)) }
-        Console.warn("rustfs-admin: \(message)")
+        var shown = document
+        shown.message = shown.message.hidingCredentialsOfArguments
+        if output == .json { Console.write(bytes: AdminJSON.encode(shown)) }
+        Console.warn("rustfs-admin: \(message.hidingCredentialsOfArguments)")
         return exitCode
     }
 }
@@ -84,6 +87,7 @@ struct BucketArgument: ExpressibleByArgument {
 
     /// The name, for a command that takes no prefix. It needs no escaping in a URL.
     func whole() throws(AdminFailure) -> String {
+        try refuseCredentials()
         guard ownPrefix.isEmpty else { throw .usage("This command applies to a whole bucket: remove '/\(ownPrefix)'.") }
         guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }) else {
             throw .usage("'\(name)' is not a bucket name.")
@@ -93,10 +97,17 @@ struct BucketArgument: ExpressibleByArgument {
 
     /// - Parameter option: the value of `--prefix`.
     func prefix(or option: String) throws(AdminFailure) -> String {
+        try refuseCredentials()
         guard ownPrefix.isEmpty || option.isEmpty else {
             throw .usage("Specify the prefix in --bucket or in --prefix, not in both.")
         }
         return ownPrefix + option
+    }
+
+    /// A secret key may contain a slash, which splits it between the name and the prefix.
+    private func refuseCredentials() throws(AdminFailure) {
+        guard name.contains(":"), (name + ownPrefix).contains("@") else { return }
+        throw .usage("The bucket \(AddressProblem.credentials); specify only its name.")
     }
 }
 

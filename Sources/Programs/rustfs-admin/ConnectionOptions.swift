@@ -57,6 +57,8 @@ struct ConnectionOptions: ParsableArguments {
         var texts = endpoint
         if texts.isEmpty, let variable = ProcessInfo.processInfo.environment["RUSTFS_ADMIN_ENDPOINT"] {
             texts = variable.split(separator: ",").map(String.init)
+            // A comma in a password must not turn its start into an endpoint, which an error would show.
+            if variable.contains("@") { texts = [variable] }
         }
         if texts.isEmpty { texts = [Self.endpointDefault] }
         var endpoints: [Endpoint] = []
@@ -106,10 +108,16 @@ struct Endpoint: Sendable, CustomStringConvertible {
     /// `http://host:port`, `https://host:port`, or `host:port`.
     init(_ text: String) throws(AdminFailure) {
         var text = text.trimmingCharacters(in: .whitespaces)
+        guard !text.contains("@") else {
+            throw .usage("A URL that \(AddressProblem.credentials) is not a valid endpoint; pass the token with --token-file.")
+        }
         if !text.contains("://") { text = "http://\(text)" }
         guard let url = URLComponents(string: text), let scheme = url.scheme?.lowercased(), ["http", "https"].contains(scheme),
-            var host = url.host, !host.isEmpty, url.path.isEmpty || url.path == "/", url.query == nil, url.user == nil
-        else { throw .usage("'\(text)' is not a valid endpoint; use http://host:port or https://host:port.") }
+            var host = url.host, !host.isEmpty, url.path.isEmpty || url.path == "/", url.query == nil
+        else {
+            throw .usage(
+                "'\(text)' is not a valid endpoint; use http://host:port or https://host:port.".hidingCredentials(of: [text]))
+        }
         // An IPv6 address stands in brackets.
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         let port = url.port ?? 9100

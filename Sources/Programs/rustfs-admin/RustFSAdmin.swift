@@ -30,7 +30,7 @@ struct RustFSAdmin: AsyncParsableCommand {
     static func main() async {
         signal(SIGPIPE, SIG_IGN)
         if let unknown = UnknownCommand(Array(CommandLine.arguments.dropFirst()), of: Self.self) {
-            Console.warn("rustfs-admin: \(unknown.message)")
+            Console.warn("rustfs-admin: \(unknown.message.hidingCredentialsOfArguments)")
             exit(withError: ExitCode.usage)
         }
         await runAndExit()

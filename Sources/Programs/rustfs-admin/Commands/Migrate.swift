@@ -159,7 +159,7 @@ struct Migrate: AsyncParsableCommand {
     ) async throws(AdminFailure) -> S3Client {
         let url: ServiceURL
         do { url = try ServiceURL(s3Endpoint: text) } catch {
-            throw .usage("\(option) is not a valid endpoint; use http://host:port or https://host:port.")
+            throw .usage("\(option) is not a valid endpoint: it \(error). Use http://host:port or https://host:port.")
         }
         let (access, secret) = (try requiredKey("\(keys)_ACCESS_KEY"), try requiredKey("\(keys)_SECRET_KEY"))
         let token = try key("\(keys)_SESSION_TOKEN")
