@@ -203,7 +203,7 @@ def test_a_contenders_watch_does_not_keep_the_keys_of_the_queue(start):
 def test_large_heads_of_open_requests_count(start):
     server = start()
     query = "&".join(f"{number}=a" for number in range(2000))
-    head = f"POST /bucket?{query} HTTP/1.1\r\nhost: h\r\nx-padding: {'x' * 55_000}\r\ncontent-length: 1\r\n\r\n".encode()
+    head = f"POST /bucket?{query} HTTP/1.1\r\nhost: localhost\r\nx-padding: {'x' * 55_000}\r\ncontent-length: 1\r\n\r\n".encode()
 
     def open_request(stack):
         connection = stack.enter_context(socket.create_connection(server.address, timeout=60))

@@ -113,7 +113,7 @@ def test_a_signer_without_the_right(s3, bob, bucket):
 
 def post(server, bucket, pieces, length=None, boundary="xyz"):
     """A form in pieces, as they are."""
-    headers = {"Host": "h", "Content-Type": f"multipart/form-data; boundary={boundary}"}
+    headers = {"Host": "localhost", "Content-Type": f"multipart/form-data; boundary={boundary}"}
     headers |= {"Content-Length": length} if length is not None else {"Transfer-Encoding": "chunked"}
     connection = connect(server)
     with connection:

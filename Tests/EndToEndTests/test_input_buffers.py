@@ -121,7 +121,7 @@ def test_pipelined_uploads(server):
 def test_pipelined_refusals(server):
     """Each refusal comes before its body has been read, and each upload lets the connection's next turn begin outside a read."""
     body = b"1\r\nx\r\n0\r\n\r\n"
-    refused = b"PUT /input/k HTTP/1.1\r\nhost: h\r\nauthorization: none\r\ntransfer-encoding: chunked\r\n\r\n" + body
+    refused = b"PUT /input/k HTTP/1.1\r\nhost: localhost\r\nauthorization: none\r\ntransfer-encoding: chunked\r\n\r\n" + body
     requests, most = (chunked_put(server, "k") + body + refused) * 40_000, 0
     with connect(server.address) as connection, connection.makefile("rb") as answers:
         sender = threading.Thread(target=send_until_closed, args=[connection, requests])

@@ -1,5 +1,6 @@
 """Buckets that are named by the host, and by the path."""
 
+import http.client
 import socket
 
 import boto3
@@ -107,7 +108,7 @@ def test_names_with_dots_and_letter_case(hosts):
         assert by_host(hosts, "GET", f"with.dots.in-it.{DOMAIN}.", "/k").body == b"body"
         assert raw(hosts, "GET", "/with.dots.in-it/k").body == b"body"
         assert by_host(hosts, "GET", DOMAIN, "/with.dots.in-it/k").body == b"body"
-        assert by_host(hosts, "GET", "elsewhere.example", "/with.dots.in-it/k").body == b"body"
+        assert by_host(hosts, "GET", "127.0.0.1", "/with.dots.in-it/k").body == b"body"
     for host in (f"not_a_bucket.{DOMAIN}", f"a.{DOMAIN}"):
         assert by_host(hosts, "PUT", host, "/k", b"x").code == "InvalidBucketName"
     assert by_host(hosts, "GET", f"no-such-bucket.{DOMAIN}", "/").code == "NoSuchBucket"
@@ -127,7 +128,28 @@ def test_a_target_in_absolute_form(hosts):
 
 def test_without_domains_every_host_is_path_style(server, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Body=b"body")
-    assert by_host(server, "GET", f"other.{DOMAIN}", encode_path(bucket, "k")).body == b"body"
+    assert by_host(server, "GET", "other.localhost", encode_path(bucket, "k")).body == b"body"
+
+
+def test_a_web_page_cannot_use_the_published_keys(server, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k", Body=b"body")
+    for method, target in [("GET", f"/{bucket}/k"), ("DELETE", f"/{bucket}/k"), ("GET", "/?Action=ListUsers")]:
+        reply = by_host(server, method, "page.example", target)
+        assert (reply.status, reply.code) == (421, "UnknownHost")
+    # A proxy sends the requests of many clients over one connection.
+    connection, statuses = http.client.HTTPConnection(*server.address, timeout=60), []
+    for host in ("localhost", "page.example", "page.example", "localhost"):
+        connection.request("GET", f"/{bucket}/k", headers=signed_headers(server, "GET", f"/{bucket}/k", {"Host": host}))
+        with connection.getresponse() as reply:
+            statuses.append(reply.status)
+            reply.read()
+    connection.close()
+    assert statuses == [200, 421, 421, 200]
+
+
+def test_with_a_secret_of_its_own_a_server_answers_to_any_host(own_server):
+    own_server.environment = {"RUSTFS_SECRET_KEY": "a-secret-of-this-test"}
+    assert raw(own_server.start(), "GET", "/", {"Host": "store.example"}, sign=False).code == "AccessDenied"
 
 
 @pytest.mark.parametrize("how", ["flag", "environment"])

@@ -12,14 +12,13 @@ package enum HardeningTopic: String, Sendable, CaseIterable {
 extension ConfigurationReader {
     /// Blocks on the file system.
     ///
-    /// - Parameter root: what is in the configuration's file.
-    func adviseHardening(of configuration: ServerConfiguration, root: Node?) {
+    /// - Parameters:
+    ///   - root: what is in the configuration's file.
+    ///   - listens: its ports are to be opened.
+    func adviseHardening(of configuration: ServerConfiguration, root: Node?, listens: Bool) {
         let isCluster = configuration.metadata.engineType == .replicated
         let replication = isCluster ? configuration.metadata.replication : nil
-        adviseCredentials(configuration.s3.root, "s3", "set RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY")
-        for (index, user) in configuration.s3.users.enumerated() {
-            adviseCredentials(user, "s3.users[\(index)]", "set a different one")
-        }
+        checkCredentials(configuration, listens: listens)
         adviseEncryption(configuration)
         adviseAdministration(configuration.admin)
         advisePeers(replication)
@@ -34,13 +33,25 @@ extension ConfigurationReader {
         report(.warning, at: origin(of: key), key: key, message, hardening: topic)
     }
 
-    private func adviseCredentials(_ account: ServerConfiguration.Account, _ path: String, _ remedy: String) {
-        guard account.usesPublicCredentials else { return }
-        let isDefault = account.accessKey == ServerConfiguration.Account.defaultKey
-        advise(
-            .credentials, "\(path).\(isDefault ? "access_key" : "secret_key")",
-            "is publicly known from the documentation: \(remedy)",
-            dependingOn: ["\(path).access_key", "\(path).secret_key"])
+    /// The console is not among the endpoints, because it turns these keys away itself.
+    private func checkCredentials(_ configuration: ServerConfiguration, listens: Bool) {
+        let endpoints: [(key: String, address: NetworkAddress?)] = [
+            ("s3.address", configuration.s3.address), ("grpc.address", configuration.grpc.address),
+        ]
+        let open = endpoints.first { $0.address?.isLoopback == false }
+        for (accessKey, path) in configuration.publishedKeys {
+            let keys = ["\(path).access_key", "\(path).secret_key"]
+            let key = keys[accessKey == ServerConfiguration.Account.defaultKey ? 0 : 1]
+            let remedy = path == "s3" ? "set RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY" : "set a different secret key"
+            guard listens, let open, let address = open.address, !keys.contains(where: hasError(around:)) else {
+                advise(.credentials, key, "is publicly known from the documentation: \(remedy)", dependingOn: keys)
+                continue
+            }
+            report(
+                at: origin(of: keys[1]), key: keys[1],
+                "is publicly known, and \(open.key) is \(address), which other machines can reach: \(remedy), or listen on 127.0.0.1",
+                hardening: .credentials)
+        }
     }
 
     private func adviseEncryption(_ configuration: ServerConfiguration) {

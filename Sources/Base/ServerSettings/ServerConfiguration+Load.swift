@@ -25,18 +25,21 @@ extension ServerConfiguration {
     ///   - file: `nil` for none; an empty file is one that leaves every default.
     ///   - environment: all of it; only the `RUSTFS_…` variables of `knownKeys` count.
     ///   - flags: keyed by the flag's name with its dashes, such as `--data`.
+    ///   - listens: it is for a server, and not for a command that opens no port and often runs without the server's keys.
     /// - Throws: every problem that was found, not only the first. Broken YAML ends the search at once.
     package static func load(
-        file: String?, environment: [String: String] = [:], flags: [String: String] = [:], check: Check? = nil
+        file: String?, environment: [String: String] = [:], flags: [String: String] = [:], listens: Bool = false,
+        check: Check? = nil
     ) throws(InvalidConfiguration) -> LoadedConfiguration {
-        guard let file else { return try parse(yaml: "", file: "", environment: environment, flags: flags, check: check) }
-        return try parse(
-            yaml: YAMLDocument(file: file).read(), file: file, environment: environment, flags: flags, check: check)
+        var yaml = ""
+        if let file { yaml = try YAMLDocument(file: file).read() }
+        return try parse(yaml: yaml, file: file ?? "", environment: environment, flags: flags, listens: listens, check: check)
     }
 
     /// As above for a text that came from somewhere else; `file` names it in errors.
     package static func parse(
-        yaml: String, file: String, environment: [String: String] = [:], flags: [String: String] = [:], check: Check? = nil
+        yaml: String, file: String, environment: [String: String] = [:], flags: [String: String] = [:], listens: Bool = false,
+        check: Check? = nil
     ) throws(InvalidConfiguration) -> LoadedConfiguration {
         let root = try YAMLDocument(file: file).compose(yaml)
         let reader = ConfigurationReader(file: file, environment: environment, flags: flags)
@@ -50,7 +53,7 @@ extension ServerConfiguration {
             guard !reader.hasError(at: key) else { return }
             reader.report(severity, at: reader.origin(of: key), key: key, message)
         }
-        reader.adviseHardening(of: configuration, root: root)
+        reader.adviseHardening(of: configuration, root: root, listens: listens)
         let diagnostics = reader.diagnosticsInOrder()
         guard diagnostics.first?.severity != .error else { throw InvalidConfiguration(diagnostics: diagnostics) }
         return LoadedConfiguration(

@@ -58,8 +58,6 @@ extension ServerConfiguration {
     package struct Account: Sendable, Equatable {
         /// The access key and the secret key of a server that was told neither.
         package static let defaultKey = "rustfsadmin"
-        /// Those of ops/examples besides, which are copied with the rest.
-        private static let publicKeys: Set = [defaultKey, "change-me-before-use", "change-me-as-well"]
 
         package var accessKey: String
         package var secretKey: String
@@ -69,8 +67,7 @@ extension ServerConfiguration {
         package var canonicalID: String
         package var displayName: String
 
-        /// One of the two keys is the published default.
-        package var usesPublicCredentials: Bool { accessKey == Self.defaultKey || Self.publicKeys.contains(secretKey) }
+        package var usesPublicCredentials: Bool { ServerConfiguration.isPublished(secretKey: secretKey) }
     }
 
     /// What one connection, one client and all together may take from the S3 endpoint.

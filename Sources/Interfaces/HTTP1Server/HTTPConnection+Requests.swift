@@ -142,9 +142,15 @@ extension HTTPConnection {
             method: head.method, target: head.target, headers: head.headers, body: body, remoteAddress: remoteAddress,
             isSecure: isSecure, peerCertificate: isSecure ? certificateOfPeer() : nil, eventLoop: loop.eventLoop)
         request.tlsVersion = tlsVersion
+        request.mayHaveOrigin = head.hasOrigin
         request.headArrival = headArrival
         headArrival = nil
         request.room = HTTPRequestRoom(connection: self)
+        if head.host != acceptedHost {
+            if let refusal = server.handler.refusal(ofHost: request) { return answer(refusal, number: number) }
+            // No name with its port is longer, and an idle connection must hold little.
+            acceptedHost = head.host.utf8.count <= 260 ? head.host : nil
+        }
         answer(server.handler.reply(to: request), number: number)
     }
 

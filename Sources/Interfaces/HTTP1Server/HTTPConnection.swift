@@ -56,6 +56,8 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     let isSecure: Bool
     /// Known from the first request on.
     var tlsVersion: TLSProtocolVersion?
+    /// The last `Host` that the handler has let through.
+    var acceptedHost: String?
     let place: HTTPPlace
     let addressShare: MemoryShare
     /// Of the last authenticated request.

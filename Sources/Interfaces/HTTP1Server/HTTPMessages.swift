@@ -12,6 +12,8 @@ package struct HTTPRequest: Sendable {
     /// The request came over TLS.
     package var isSecure: Bool
     package var tlsVersion: TLSProtocolVersion?
+    /// False saves a search for the header `Origin`.
+    package var mayHaveOrigin = true
     /// What the client's certificate says of it; nil: it has shown none, or was asked for none. One that was shown has been verified.
     package var peerCertificate: String?
     /// The loop of the connection, on which the handler runs.
@@ -160,10 +162,17 @@ package protocol HTTPRequestHandler: Sendable {
     /// Answers one request. Called on the connection's event loop, where a task of the reply runs, too: it must suspend, never
     /// block. It need not read the body: the server then drains what is small and closes the connection otherwise.
     func reply(to request: HTTPRequest) -> HTTPReply
+    /// Is asked before `reply(to:)`, unless the connection's previous request was let through with the same `Host`.
+    /// - Returns: nil: the handler answers to that host.
+    func refusal(ofHost request: HTTPRequest) -> HTTPReply?
     /// The connection's next bytes are not HTTP, or break a limit (`431`, `414`, `400`, `408`…): the response to close it with.
     func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse
     /// Tells of a request for which `reply(to:)` is never called.
     func note(_ unserved: HTTPUnservedRequest)
+}
+
+extension HTTPRequestHandler {
+    package func refusal(ofHost request: HTTPRequest) -> HTTPReply? { nil }
 }
 
 /// Why the server itself refuses what arrives.

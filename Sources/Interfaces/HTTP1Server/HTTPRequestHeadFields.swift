@@ -14,6 +14,9 @@ struct HTTPRequestHeadFields {
     /// The client keeps the connection for another request, and the decoder can read one.
     var keepsAlive: Bool
     var expectation = HTTPExpectation.none
+    var hasOrigin = false
+    /// Empty if there is none.
+    var host = ""
 }
 
 /// How the end of a request's body is found (RFC 9112, section 6.3).
@@ -55,6 +58,9 @@ extension HTTPRequestHeadFields {
             switch name.utf8.count {
             case 4 where name.equalsIgnoringCase("host"):
                 hostCount += 1
+                host = sent
+            case 6 where name.equalsIgnoringCase("origin"):
+                hasOrigin = true
             case 6 where name.equalsIgnoringCase("expect") && !value.isEmpty:
                 expectation =
                     expectation == .none && value.equalsIgnoringCase("100-continue") ? .interimResponse : .unsupported

@@ -83,6 +83,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         metrics.registerGate(gate, work: engine.gates)
         service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)
+        service.acceptsHost = configuration.s3HostCheck
         service.iamByteCountMax = configuration.s3.iamBytesPerAccount
         service.acceptsSignatureVersion2 = configuration.s3.acceptsSignatureVersion2
         service.objectOwnership = ObjectOwnership(configuration.s3.objectOwnership)

@@ -22,9 +22,9 @@ extension ConsoleSettings {
         sharesAddress = console.address == nil
         let admin = configuration.admin
         let isPrivate = (console.address ?? admin.address).isLoopback && admin.hosts.isEmpty
+        publicKeys = Set(configuration.publishedKeys.map(\.accessKey))
         if !isPrivate || admin.token != nil || admin.tls?.clientAuthorityFile != nil {
-            barredKeys = Set(
-                ([configuration.s3.root] + configuration.s3.users).filter(\.usesPublicCredentials).map(\.accessKey))
+            barredKeys = publicKeys
         }
         webhooks = EventTargets(configuration).all.map(\.arn)
         if let signIn = console.openID,

@@ -134,7 +134,7 @@ struct Serve: AsyncParsableCommand {
             "--advertise-address": advertiseAddress, "--site": site, "--zone": zone,
         ]
         return try ServerConfiguration.load(
-            file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 },
+            file: config, environment: ProcessInfo.processInfo.environment, flags: flags.compactMapValues { $0 }, listens: true,
             check: { configuration, report in
                 if let refusal = DefaultDataDirectory.refusal(configuration) { report(.error, "data_dir", refusal) }
                 TLSFileCheck.run(configuration, report)

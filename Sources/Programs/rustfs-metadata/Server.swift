@@ -362,8 +362,6 @@ extension Node {
         guard configuration.console.isEnabled else { return (listener(service(at: admin), at: admin), nil, node.disks) }
         let own = configuration.console.address
         var settings = ConsoleSettings(configuration, logger) { status.s3Port.load(ordering: .relaxed) }
-        let accounts = [configuration.s3.root] + configuration.s3.users
-        settings.publicKeys = Set(accounts.filter(\.usesPublicCredentials).map(\.accessKey))
         settings.heldBodyCount = { backend.engine.bodies.heldCount }
         let console = ConsoleService(
             settings, authority: backend.s3Handler.authority, s3: backend.s3Handler,

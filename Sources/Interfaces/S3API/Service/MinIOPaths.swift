@@ -19,6 +19,8 @@ package struct MinIOPaths<Engine: ObjectEngine>: HTTPRequestHandler {
         return s3.reply(to: request)
     }
 
+    package func refusal(ofHost request: HTTPRequest) -> HTTPReply? { s3.refusal(ofHost: request) }
+
     package func respond(toMalformed reason: HTTPProtocolViolation) -> HTTPResponse { s3.respond(toMalformed: reason) }
 
     package func note(_ unserved: HTTPUnservedRequest) { s3.note(unserved) }

@@ -1,5 +1,6 @@
 package import Authorization
 package import NIOHTTP1
+import TextFormats
 
 /// The errors of parsing, routing and authentication. Codes, statuses and wording follow the S3 API reference, "Error responses".
 extension S3Error {
@@ -34,6 +35,17 @@ extension S3Error {
             "NotImplemented", .badRequest, "\(name) implies functionality that is not implemented.",
             details: [.init("Header", name)] + (value.map { [.init("Value", $0)] } ?? []))
     }
+
+    static func unknownSubresource(_ name: String) -> S3Error {
+        let shown = PathEscape.encode(Array(name.utf8.prefix(64)))
+        return S3Error(
+            "NotImplemented", .notImplemented, "The query parameter \(shown) may ask for an operation that is not implemented.")
+    }
+
+    static let unknownHost = S3Error(
+        "UnknownHost", S3Error.Status(421),
+        "While its keys are publicly known, this server rejects requests for that host name, because they may come from a web page. Use 127.0.0.1, or set RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY."
+    )
 
     package static let partWithoutNumber = invalidRequest("Uploading a part requires the query parameter partNumber.")
     package static let partWithoutUpload = invalidRequest("Uploading a part requires the query parameter uploadId.")

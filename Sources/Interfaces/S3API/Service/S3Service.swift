@@ -73,6 +73,11 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         dispatch(RequestReport(request, requestID: requestIDs.next(), to: reports), request)
     }
 
+    package func refusal(ofHost request: HTTPRequest) -> HTTPReply? {
+        guard configuration.acceptsHost?(request) == false else { return nil }
+        return .now(response(.failure(.unknownHost), S3Call(RequestReport(request, requestID: requestIDs.next(), to: reports))))
+    }
+
     /// For a request that the console has signed on behalf of its user.
     package func reply(toConsole request: HTTPRequest) -> HTTPReply {
         let report = RequestReport(request, requestID: requestIDs.next(), to: reports)
@@ -100,7 +105,9 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 await response(call) { () async throws(S3Error) in try await preflight(report.request) }
             }
         }
-        guard let origin = request.headers.first(name: "origin") else { return reply(to: consume call, request) }
+        guard request.mayHaveOrigin, let origin = request.headers.first(name: "origin") else {
+            return reply(to: consume call, request)
+        }
         return .promised { [self, call] promise in
             Task {
                 var call = call

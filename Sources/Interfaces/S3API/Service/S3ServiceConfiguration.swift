@@ -1,6 +1,7 @@
 package import Authorization
 package import Fairness
 import Glibc
+package import HTTP1Server
 package import MetadataState
 package import SharedOperations
 import Synchronization
@@ -26,6 +27,8 @@ package struct S3ServiceConfiguration: Sendable {
     package var limits: S3Limits
     /// Below which hosts name buckets. None: every request is path-style.
     package var domains = S3Domains()
+    /// Whether a request's `Host` is answered. Nil: every one is.
+    package var acceptsHost: (@Sendable (HTTPRequest) -> Bool)?
     /// Signature Version 2 is accepted besides Version 4.
     package var acceptsSignatureVersion2 = true
     /// Of buckets that are created without another one.
