@@ -58,6 +58,22 @@ def test_presigned_urls_of_boto3_without_any_configuration(server, s3, bucket):
     assert b"expired" in raw(server, "GET", expired.removeprefix(server.s3_url), sign=False).body
 
 
+def test_a_link_of_version_2_cannot_be_edited_to_show_more(server, s3, bucket):
+    def follow(url):
+        return raw(server, "GET", url.removeprefix(server.s3_url), sign=False)
+
+    folder = {"Bucket": bucket, "Prefix": "dana/"}
+    for operation in ("list_objects", "list_objects_v2", "list_object_versions", "list_multipart_uploads"):
+        reply = follow(defaults(server).generate_presigned_url(operation, folder).replace("prefix=dana%2F&", ""))
+        assert reply.status == 403 and b"requires Signature Version 4" in reply.body, operation
+        assert follow(s3.generate_presigned_url(operation, folder)).status == 200
+    s3.put_object(Bucket=bucket, Key="k", Body=b"x")
+    url = defaults(server).generate_presigned_url(
+        "get_object", {"Bucket": bucket, "Key": "k", "ResponseContentType": "text", "VersionId": "null"})
+    assert follow(url).body == b"x"
+    assert follow(url.replace("&versionId=null", "").replace("type=text", "type=text%26versionId%3Dnull")).code == "AccessDenied"
+
+
 def test_signature_version_2_in_the_header(server, bucket):
     client = defaults(server, config=botocore.config.Config(signature_version="s3"))
     client.put_object(Bucket=bucket, Key="k", Body=b"x", Metadata={"a": "b"}, ContentType="text/x")

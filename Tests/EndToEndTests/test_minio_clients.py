@@ -120,7 +120,7 @@ def test_whoever_is_denied_a_listing_cannot_listen_instead(server, s3, bucket):
 def test_a_presigned_listing_cannot_be_made_a_listener(server):
     url = urllib.parse.urlsplit(make_client(server, signature_version="s3").generate_presigned_url("list_buckets"))
     target = f"{url.path}?{url.query}"
-    assert [Listener(server, "", target=target + more).status for more in ("", "&events=s3:ObjectCreated:*")] == [200, 400]
+    assert [Listener(server, "", target=target + more).status for more in ("", "&events=s3:ObjectCreated:*")] == [403, 400]
 
 
 def test_a_listener_ends_with_its_presigned_url(server, bucket):

@@ -97,9 +97,6 @@ def test_a_listing_shows_only_what_the_caller_may_read(own_server, tmp_path):
     assert listed(reader, bucket) == [
         ("no-body", None, "a"), ("no-tags", "red", None), ("open", "red", "a"), ("sealed", None, "a"), ("tagged", None, None)]
     assert listed(reader, bucket, prefix="open", include_version=True) == [("open", "red", "a"), ("open", None, None)]
-    # Version 2 does not sign the parameter.
-    url = make_client(server, signature_version="s3").generate_presigned_url("list_object_versions", {"Bucket": bucket})
-    assert [requests.get(url + more, timeout=60).status_code for more in ("", "&metadata=true")] == [200, 403]
 
 
 def test_much_metadata_shortens_a_page(server, s3, bucket):

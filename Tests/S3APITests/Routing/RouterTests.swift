@@ -30,7 +30,9 @@ struct RouterTests {
             (.GET, "/b/k?response-content-type=a", .getObject), (.HEAD, "/b/k", .headObject),
             (.GET, "/b/k?attributes&versionId=null", .getObjectAttributes),
             (.GET, "/b/k?tagging", .getObjectTagging), (.PUT, "/b/k?tagging&versionId=null", .putObjectTagging),
-            (.GET, "/b/k?1234", .getObject),
+            (.GET, "/b/k?1234", .getObject), (.GET, "/b/k?v1.2&v=&deadbeef&cache=7&download", .getObject),
+            (.GET, "/b?list-type=2&prefix=&delimiter=&start-after=", .listObjectsV2),
+            (.PUT, "/b/k?AWSAccessKeyId=a&Expires=1&Signature=b&Content-Type=c&Cache-Control=d&t=1", .putObject),
             (.PUT, "/b/k?x-amz-meta-a=", .putObject),
             (.DELETE, "/b/k?tagging=", .deleteObjectTagging),
             (.DELETE, "/b/k", .deleteObject), (.DELETE, "/b/k?versionId=x", .deleteObject),
@@ -62,7 +64,12 @@ struct RouterTests {
             (.POST, "/b/k?select&select-type=2", "SelectObjectContent"),
             (.PUT, "/b?intelligent-tiering&id=1", "PutBucketIntelligentTieringConfiguration"),
             (.GET, "/b?session", "CreateSession"), (.DELETE, "/b/k?future", "UnknownSubresource"),
-            (.PUT, "/b/k?future=&name=a", "UnknownSubresource"),
+            (.PUT, "/b/k?future=&name=a", "UnknownSubresource"), (.DELETE, "/b/k?futureId=1", "UnknownSubresource"),
+            (.GET, "/b/k?uploadId=u&part&partNumber=1", "UnknownSubresource"), (.HEAD, "/b/k?future", "UnknownSubresource"),
+            (.GET, "/b?default-storage-class", "UnknownSubresource"), (.GET, "/?future", "UnknownSubresource"),
+            (.DELETE, "/b/k?uploadId=u&part", "UnknownSubresource"), (.POST, "/b/k?uploadId=u&future", "UnknownSubresource"),
+            (.GET, "/b/k?metadata", "UnknownSubresource"), (.PUT, "/b/k?annotation&annotationName=a", "PutObjectAnnotation"),
+            (.GET, "/?x-id=ListDirectoryBuckets", "ListDirectoryBuckets"),
         ] as [(HTTPMethod, String, String)])
     func notImplemented(_ method: HTTPMethod, _ target: String, _ name: String) throws {
         #expect(try route(method, target).get() == .notImplemented(name))

@@ -8,14 +8,10 @@ import TextFormats
 // MinIO's `metadata=true`, which adds each object's metadata and tags to a listing.
 
 extension S3Request {
-    /// - Throws: `AccessDenied` where the holder of a URL could have added the parameter.
     func listsMetadata() throws(S3Error) -> Bool {
         guard let text = query.string("metadata") else { return false }
         guard let isWanted = Bool(text.lowercased()) else {
             throw .invalidArgument("The value of metadata must be true or false.", name: "metadata", value: text)
-        }
-        if isWanted, identity.isVersion2, case .presignedURL = facts.origin.proof {
-            throw .accessDenied("A presigned listing with metadata requires Signature Version 4.")
         }
         return isWanted
     }

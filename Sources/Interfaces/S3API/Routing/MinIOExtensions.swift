@@ -44,7 +44,7 @@ enum MinIOExtensions {
         }
     }
 
-    private static func isRefused(_ item: S3Query.Item, in operation: S3Operation) -> Bool {
+    static func isRefused(_ item: S3Query.Item, in operation: S3Operation) -> Bool {
         let name = item.name
         // The first letter rules most names out.
         switch ASCIICase.lower(name.utf8.first ?? 0) {

@@ -20,6 +20,8 @@ package struct RoutedOperation: Sendable, Equatable {
         RoutedOperation(.notImplemented, missingName: name)
     }
 
+    static var unknownSubresource: RoutedOperation { .notImplemented("UnknownSubresource") }
+
     /// An operation of a feature that this service does not have.
     fileprivate static func absent(_ name: String) -> RoutedOperation {
         RoutedOperation(AbsentFeature.all[name] == nil ? .notImplemented : .absentFeature, missingName: name)
@@ -53,7 +55,7 @@ extension S3Route {
     package static let all: [S3Route] = ours + bucketConfigurations + bucketLists + objects
 
     /// Names that are told apart by something other than a sub-resource (a header, the form of the body, the path).
-    package static let notImplementedOtherwise = ["WriteGetObjectResponse"]
+    package static let notImplementedOtherwise = ["ListDirectoryBuckets", "WriteGetObjectResponse"]
 
     private static let ours: [S3Route] = S3Operation.allCases.flatMap { operation -> [S3Route] in
         guard let route = operation.row.route, let subresource = route.subresource?.description else { return [] }

@@ -7,20 +7,25 @@ package enum S3Router {
     /// - Throws: `MethodNotAllowed` (405, with `Allow`) for a method that the resource does not have, `InvalidArgument` for a
     ///   part without its upload or an unknown `list-type`.
     package static func route(method: HTTPMethod, target: S3Target, headers: HTTPHeaders) throws(S3Error) -> RoutedOperation {
+        let level = level(of: target)
         if target.isResourceTags {
+            if unknownSubresource(method: method, target: target) != nil { return .unknownSubresource }
             return RoutedOperation(try S3Control.taggingOperation(method: method, bucket: target.bucket))
         }
-        let level = level(of: target)
+        var selected: RoutedOperation?
+        var hasUnknown = false
         for item in target.query.items {
-            if let operation = try route(subresource: item.name, method: method, level: level, target: target, headers: headers)
-            {
-                return operation
+            guard let rows = rows[item.name] else {
+                hasUnknown = hasUnknown || item.mayBeSubresource(method, level)
+                continue
             }
+            guard case nil = selected else { continue }
+            selected = try route(
+                subresource: item.name, by: rows, method: method, level: level, target: target, headers: headers)
         }
-        // S3 gains operations. A client that knows a newer one must not overwrite or delete the object by it.
-        if target.query.items.contains(where: looksLikeSubresource), method == .PUT || method == .DELETE {
-            return .notImplemented("UnknownSubresource")
-        }
+        // S3 gains operations. A client that knows a newer one must not get another's answer, or overwrite or delete by it.
+        if hasUnknown, selected?.operation != .notImplemented { return .unknownSubresource }
+        if let selected { return selected }
         // No row of the table, because other requests ignore a parameter of this name.
         if level != .object, method == .GET, target.query.contains("events") {
             return RoutedOperation(.listenBucketNotification)
@@ -29,16 +34,18 @@ package enum S3Router {
             return .notImplemented("WriteGetObjectResponse")
         }
         switch level {
-        case .service: return RoutedOperation(try service(method: method))
+        case .service: return try service(method: method, query: target.query)
         case .bucket: return RoutedOperation(try bucket(method: method, target: target, headers: headers))
         case .object: return RoutedOperation(try object(method: method, target: target, headers: headers))
         }
     }
 
-    /// It has no value, and is neither a parameter of the plain operations nor a header of a presigned URL.
-    private static func looksLikeSubresource(_ item: S3Query.Item) -> Bool {
-        (item.value ?? []).isEmpty && item.name != "versionId" && item.name != "partNumber"
-            && !["x-", "content-"].contains { ASCIICase.hasPrefix(item.name, $0) }
+    /// The first parameter for which a request is `RoutedOperation.unknownSubresource`.
+    static func unknownSubresource(method: HTTPMethod, target: S3Target) -> String? {
+        target.query.items.first { item in
+            guard rows[item.name] == nil, !(target.isResourceTags && item.name == "tagKeys") else { return false }
+            return item.mayBeSubresource(method, level(of: target))
+        }?.name
     }
 
     package static func level(of target: S3Target) -> S3ResourceLevel {
@@ -46,11 +53,10 @@ package enum S3Router {
         return target.key.isEmpty ? .bucket : .object
     }
 
-    /// `nil`: the parameter is no sub-resource.
     private static func route(
-        subresource: String, method: HTTPMethod, level: S3ResourceLevel, target: S3Target, headers: HTTPHeaders
-    ) throws(S3Error) -> RoutedOperation? {
-        guard let rows = rows[subresource] else { return nil }
+        subresource: String, by rows: [S3Route], method: HTTPMethod, level: S3ResourceLevel, target: S3Target,
+        headers: HTTPHeaders
+    ) throws(S3Error) -> RoutedOperation {
         for row in rows where row.level == level && row.method == method {
             if let companion = row.companion, !target.query.contains(companion) { continue }
             if row.routed.operation == .uploadPart, headers.contains(name: "x-amz-copy-source") {
@@ -64,9 +70,10 @@ package enum S3Router {
         throw .methodNotAllowed(method, level, allow: rows.filter { $0.level == level }.map(\.method))
     }
 
-    private static func service(method: HTTPMethod) throws(S3Error) -> S3Operation {
+    private static func service(method: HTTPMethod, query: S3Query) throws(S3Error) -> RoutedOperation {
         guard method == .GET else { throw .methodNotAllowed(method, .service, allow: [.GET]) }
-        return .listBuckets
+        let isOfDirectories = query.contains("max-directory-buckets") || query.string("x-id") == "ListDirectoryBuckets"
+        return isOfDirectories ? .notImplemented("ListDirectoryBuckets") : RoutedOperation(.listBuckets)
     }
 
     private static func bucket(

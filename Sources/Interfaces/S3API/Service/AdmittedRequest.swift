@@ -33,7 +33,9 @@ package struct AdmittedRequest: Sendable {
             method: request.method, target: target, headers: request.headers, sent.authentication, nowMilliseconds: now,
             isForAnyRegion: operation.has(.tellsRegion))
         if operation == .notImplemented, let name = routed.missingName {
-            throw signature.identity.isAnonymous ? .accessDenied() : .notImplemented(operation: name)
+            if signature.identity.isAnonymous { throw .accessDenied() }
+            guard routed == .unknownSubresource else { throw .notImplemented(operation: name) }
+            throw .unknownSubresource(S3Router.unknownSubresource(method: request.method, target: resource) ?? "")
         }
 
         try S3HeaderPolicy.check(sent.rest, of: operation)
@@ -46,6 +48,7 @@ package struct AdmittedRequest: Sendable {
             operation: operation, contentLength: sent.contentLength, headers: sent.rest, signature: signature,
             limits: configuration.limits)
         if !target.query.items.isEmpty {
+            if signature.identity.isVersion2 { try PresentedVersion2Signature.check(target.query, of: operation) }
             try MinIOExtensions.check(target.query, of: operation)
             plan.dropChecksumOfNothing(in: target.query)
             if target.query.contains(RevisionHeader.condition) {

@@ -116,11 +116,30 @@ struct PresentedVersion2Signature: Sendable {
     }
 
     /// The parameters by which requests differ in their operation, in the version that they name, or in the headers of the reply.
-    /// Who holds a URL may add others, such as a listing's prefix.
     private static let signedParameters = Set(S3Route.all.map(\.subresource)).union([
         "partNumber", "versionId", "select-type", "response-cache-control", "response-content-disposition",
         "response-content-encoding", "response-content-language", "response-content-type", "response-expires",
     ])
+
+    /// Refuses a presigned URL whose holder could change what it does without breaking its signature.
+    @inline(never)
+    static func check(_ query: S3Query, of operation: S3Operation) throws(S3Error) {
+        guard query.signatureVersion == .version2 else { return }
+        // Even a URL without parameters is refused, because its prefix may have been removed.
+        if operation.has(.isListing) || [.listBuckets, .listParts, .untagResource].contains(operation) {
+            throw .accessDenied(
+                "A presigned URL for \(operation.name) requires Signature Version 4, because Version 2 does not sign its parameters. In boto3, set signature_version to s3v4."
+            )
+        }
+        // Values are signed without escapes, so `a=1%26versionId%3D2` passes for `a=1&versionId=2`, but names no version.
+        for item in query.items where signedParameters.contains(item.name) {
+            for part in (item.value ?? []).split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false).dropFirst() {
+                let name = String(decoding: part.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+                guard name > item.name, signedParameters.contains(name) else { continue }
+                throw .accessDenied("A presigned URL with &\(name) in the value of \(item.name) requires Signature Version 4.")
+            }
+        }
+    }
 
     private static func signed(_ query: S3Query) -> [UInt8] {
         var text: [UInt8] = []
