@@ -73,6 +73,7 @@ import Testing
                 ("change", [UInt64(ChangeRecord.layoutVersion)]),
                 ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
                 ("change sequenced by its revision", [UInt64(ChangeRecord.sequencedLayoutVersion)]),
+                ("change with former rules", [UInt64(ChangeRecord.rulesLayoutVersion)]),
             ]),
         Table(header: ["field", "offset", "bytes"], rows: versionFields),
         Table(

@@ -39,7 +39,9 @@ struct EncodedChanges: Sendable {
     init(_ page: ListChangesPage) throws(GRPCStatus) {
         (history, end, isLast) = (page.history, page.end, page.isLast)
         changes.reserveCapacity(page.changes.count)
-        for change in page.changes {
+        for var change in page.changes {
+            // `byteCount` would not count them.
+            change.record.formerRules = nil
             bytes.writeBytes(try encode(change))
             changes.append(Change(listed: change, end: bytes.writerIndex))
         }

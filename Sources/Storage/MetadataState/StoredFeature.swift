@@ -22,6 +22,8 @@ package enum StoredFeature: Sendable {
     case userLeases
     /// Changes of single limits of a quota, and conditional changes of a bucket's place.
     case amendments
+    /// Former notification rules in the change feed, and cursors for single keys.
+    case pendingEvents
     /// The record of the last good backup.
     case lastBackup
     /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
@@ -43,6 +45,7 @@ package enum StoredFeature: Sendable {
         case .partLists: .tenants
         case .userLeases: .tenants
         case .amendments: .tenants
+        case .pendingEvents: .safeDefaults
         case .lastBackup: .lastBackup
         case .storeCalls: .storeCalls
         }

@@ -50,6 +50,23 @@ package struct ChangeCause: Hashable, Sendable {
     }
 }
 
+/// A bucket's notification rules until an edit, or the bucket's deletion. Earlier changes are still judged by them.
+///
+/// A class, because every change has room for it and few have one.
+package final class FormerRules: Hashable, Sendable {
+    /// The canonical id of the bucket's owner.
+    package let owner: String
+    package let document: [UInt8]
+
+    package init(owner: String, document: [UInt8]) { (self.owner, self.document) = (owner, document) }
+
+    package static func == (left: FormerRules, right: FormerRules) -> Bool {
+        left.owner == right.owner && left.document == right.document
+    }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(document) }
+}
+
 /// A change that was made, as the change feed keeps it: one for each change of an operation that did something.
 ///
 /// Like inline bytes it is no part of the state digest, because changes go without being read (`MetadataChange.trimChanges`).
@@ -61,6 +78,9 @@ package struct ChangeRecord: Hashable, Sendable {
 
     /// The same fields, for a change that `isSequencedByRevision`.
     package static let sequencedLayoutVersion: UInt8 = 3
+
+    /// The fields of the first layout, with `formerRules` in place of tags.
+    package static let rulesLayoutVersion: UInt8 = 4
 
     package enum Kind: UInt8, Sendable, CaseIterable {
         case objectCreated = 1
@@ -97,6 +117,8 @@ package struct ChangeRecord: Hashable, Sendable {
     package var tags: [ResourceTag]
     /// 0 for changes to buckets, and for those from before `ClusterVersion.coordination`.
     package var revision: UInt64
+    /// Only of a change to a bucket, from `ClusterVersion.safeDefaults` on.
+    package var formerRules: FormerRules?
 
     package init(
         _ kind: Kind, timestamp: UInt64, precedingByteCount: UInt64, cause: ChangeCause, bucket: String, bucketID: BucketID,
@@ -174,13 +196,19 @@ package struct ChangeRecord: Hashable, Sendable {
             bytes.appendString(cause.actor)
             if !tags.isEmpty { tags.appendRecord(to: &bytes) }
         }
+        guard let formerRules else { return }
+        precondition(revision == 0 && tags.isEmpty, "a change to a bucket has neither")
+        record[0] = Self.rulesLayoutVersion
+        record.appendString(formerRules.owner)
+        record.appendLittleEndian(UInt32(formerRules.document.count))
+        record += formerRules.document
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {
         var reader = RecordReader("ChangeRecord")
         let layout = try reader.readUInt8(bytes)
         let revision = layout == revisedLayoutVersion || layout == sequencedLayoutVersion ? try reader.readUInt64(bytes) : 0
-        guard layout == layoutVersion || revision != 0 else {
+        guard layout == layoutVersion || layout == rulesLayoutVersion || revision != 0 else {
             throw RecordDamage("ChangeRecord", "its layout version is unknown")
         }
         guard let kind = Kind(rawValue: try reader.readUInt8(bytes)),
@@ -209,12 +237,20 @@ package struct ChangeRecord: Hashable, Sendable {
         let bucket = try reader.readString(bytes)
         let key = try reader.readBytes(Int(try reader.readUInt16(bytes)), bytes)
         let actor = try reader.readString(bytes)
+        var formerRules: FormerRules?
+        if layout == rulesLayoutVersion {
+            let owner = try reader.readString(bytes)
+            formerRules = FormerRules(owner: owner, document: try reader.readBytes(Int(try reader.readUInt32(bytes)), bytes))
+            try reader.expectEnd(bytes)
+        }
         let tags: [ResourceTag] = reader.offset < bytes.byteCount ? try .readRecord(&reader, bytes) : []
         try reader.expectEnd(bytes)
-        return ChangeRecord(
+        var record = ChangeRecord(
             kind, timestamp: timestamp, precedingByteCount: preceding, cause: ChangeCause(actor: actor, means: means),
             bucket: bucket, bucketID: bucketID, key: key, versionID: versionID, size: size, etag: etag, tags: tags,
             revision: revision, isSequencedByRevision: layout == sequencedLayoutVersion)
+        record.formerRules = formerRules
+        return record
     }
 }
 

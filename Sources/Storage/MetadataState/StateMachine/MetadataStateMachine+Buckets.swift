@@ -141,7 +141,8 @@ extension MetadataStateMachine {
             writer.delete(key, in: KeySchema.system, removing: old.contribution)
         }
         replace(entry, with: record, name: bucket.name, &writer, &effects)
-        keepSettingsChange(of: bucket, affectsAccess: request.kind.affectsAccess, context, &writer)
+        let rules = request.kind == .notification ? old?.record[.notification] ?? [] : []
+        keepSettingsChange(of: bucket, affectsAccess: request.kind.affectsAccess, formerRules: rules, context, &writer)
         return .done
     }
 
@@ -193,7 +194,7 @@ extension MetadataStateMachine {
         if let documents { writer.delete(documentsKey, in: KeySchema.system, removing: documents.contribution) }
         bucketCache.remove(bucket.name)
         effects.changedBuckets.append(bucket.name)
-        keep(.bucketDeleted, of: bucket, context, &writer)
+        keep(.bucketDeleted, of: bucket, context, version: ending(documents?.record[.notification] ?? [], of: bucket), &writer)
         return .done
     }
 

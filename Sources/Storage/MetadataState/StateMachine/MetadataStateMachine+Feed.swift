@@ -39,6 +39,8 @@ struct ChangedVersion {
     var etag = EntityTag(high: 0, low: 0)
     var tags: [ResourceTag] = []
     var revision: UInt64 = 0
+    /// Of a bucket.
+    var formerRules: FormerRules?
 }
 
 extension ChangedVersion {
@@ -62,12 +64,13 @@ extension MetadataStateMachine {
         }
         var cause = context.cause ?? ChangeCause(actor: bucket.owner)
         if let means { cause.means = means }
-        let change = ChangeRecord(
+        var change = ChangeRecord(
             kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
             bucketID: bucket.id, key: key,
             versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision,
             isSequencedByRevision: keepsLastGoodCopy
         )
+        change.formerRules = version.formerRules
         change.encode(into: &encoded)
         feed.byteCount += UInt64(encoded.count)
         writer.putUncounted(encoded, for: KeySchema.change(context.position), in: KeySchema.changes)
@@ -75,12 +78,19 @@ extension MetadataStateMachine {
 
     /// Once the bucket is deleted, only this record tells a lagging watcher whether its right may have changed.
     mutating func keepSettingsChange(
-        of bucket: BucketView, affectsAccess: Bool, _ context: ChangeContext,
+        of bucket: BucketView, affectsAccess: Bool, formerRules: [UInt8] = [], _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) {
-        var version = ChangedVersion()
+        var version = ending(formerRules, of: bucket)
         if keepsLastGoodCopy, !affectsAccess { version.etag = ChangeRecord.sameAccessMark }
         keep(.bucketChanged, of: bucket, context, version: version, &writer)
+    }
+
+    /// - Parameter rules: the notification document that a change replaces or deletes. Events that are pending still need it.
+    func ending(_ rules: [UInt8], of bucket: BucketView) -> ChangedVersion {
+        var version = ChangedVersion()
+        if hasSafeDefaults, !rules.isEmpty { version.formerRules = FormerRules(owner: bucket.owner, document: rules) }
+        return version
     }
 
     /// Forgets the changes before a position, alike on all replicas.
