@@ -101,7 +101,8 @@ def test_every_kind_of_event(notifying, receiver):
         ("ObjectTagging:Delete", "copy"), ("ObjectAcl:Put", "copy"), ("ObjectRemoved:Delete", "copy"),
         ("ObjectCreated:Put", "copy"), ("ObjectRemoved:DeleteMarkerCreated", "copy"), ("ObjectRemoved:Delete", "copy"),
     ])
-    first, last = receiver.records[0], receiver.records[-1]
+    by_key = {record["s3"]["object"]["key"]: record for record in receiver.records}
+    first, last = by_key["a+photo/%C3%BC.jpg"], by_key["copy"]
     assert (first["eventVersion"], first["eventSource"], first["awsRegion"]) == ("2.1", "aws:s3", "us-east-1")
     assert first["userIdentity"] == {"principalId": "rustfsadmin"}
     assert first["s3"]["bucket"] == {"name": BUCKET, "ownerIdentity": {"principalId": "rustfsadmin"}, "arn": f"arn:aws:s3:::{BUCKET}"}
@@ -139,11 +140,11 @@ def test_a_200_is_a_delivery_whatever_its_body(tmp_path, answer):
         s3 = make_client(server)
         s3.create_bucket(Bucket=BUCKET)
         configure(s3, BUCKET, notify("s3:ObjectCreated:*"))
-        # Events keep their order: if the first had failed, it would come again with the second.
-        for name in (b"first-key", b"second-key"):
-            s3.put_object(Bucket=BUCKET, Key=name.decode(), Body=b"")
-            wait_until(lambda name=name: name in messages[-1], 60, server.log_tail)
-        assert sum(b"first-key" in message for message in messages) == 1
+        # A key's events keep their order: if the first had failed, it would come again before the second.
+        for size in (1, 2):
+            s3.put_object(Bucket=BUCKET, Key="key", Body=b"x" * size)
+            wait_until(lambda size=size: b'"size":%d' % size in messages[-1], 60, server.log_tail)
+        assert sum(b'"size":1' in message for message in messages) == 1
     finally:
         server.kill()
         ended.set()
@@ -188,7 +189,7 @@ def test_large_rules_stay_out_of_memory_and_outlive_their_buckets(tmp_path, rece
             assert raw(server, "DELETE", f"/{name}").status == 204
         receiver.is_failing = False
         receiver.wait_for([("ObjectCreated:Put", "k")] * len(doomed), seconds=180)
-        assert [record["s3"]["configurationId"] for record in receiver.records] == doomed
+        assert sorted(record["s3"]["configurationId"] for record in receiver.records) == doomed
         assert peak_bytes() - baseline < 64 << 20
     finally:
         server.kill()
@@ -253,11 +254,78 @@ def test_events_wait_for_a_receiver_that_fails_and_for_a_server_that_restarts(no
     assert len(receiver.records) == 1
     receiver.is_failing = False
     expected = [("ObjectCreated:Put", str(number)) for number in range(250)] + [("ObjectRemoved:Delete", "0")]
-    deadline = time.monotonic() + 60
-    while expected[-1] not in receiver.seen and time.monotonic() < deadline:
-        time.sleep(0.1)
+    wait_until(lambda: set(expected) <= set(receiver.seen), 120, lambda: set(expected) - set(receiver.seen))
     # What was delivered right before the end may come again.
-    assert list(dict.fromkeys(receiver.seen)) == expected and len(receiver.seen) <= len(expected) + 1
+    assert set(receiver.seen) == set(expected) and len(receiver.seen) <= len(expected) + 1
+    assert [event for event in receiver.seen if event[1] == "0"][-1] == expected[-1]
+
+
+def test_each_message_has_one_record_and_several_are_in_flight_on_kept_connections(notifying, receiver):
+    server, s3 = notifying
+    s3.create_bucket(Bucket=BUCKET)
+    keys = [str(number) for number in range(100)]
+    for key in keys:
+        s3.put_object(Bucket=BUCKET, Key=key, Body=b"")
+    configure(s3, BUCKET, notify(*EVERYTHING))
+    receiver.delay_seconds = 0.2
+    s3.delete_objects(Bucket=BUCKET, Delete={"Objects": [{"Key": key} for key in keys]})
+    receiver.wait_for([("ObjectRemoved:Delete", key) for key in keys], 60)
+    assert set(receiver.sizes) == {1}
+    # A second connection is opened only while the first is busy.
+    assert 8 < len(receiver.ports) < 70
+
+
+def test_a_batch_is_split_until_the_rejected_record_waits_alone(tmp_path, receiver, request):
+    def held():
+        return float(re.search(r"^rustfs_metadata_notifications_delay_seconds\S* (\S+)", server.admin("/metrics")[1], re.MULTILINE)[1])
+
+    text = receiver.configuration.replace("name: hook,", "name: hook, batch_size: 8,")
+    server = Server(tmp_path / "node", write_configuration(tmp_path / "node.yaml", text)).start()
+    request.addfinalizer(server.kill)
+    s3 = make_client(server)
+    s3.create_bucket(Bucket=BUCKET)
+    keys = [str(number) for number in range(20)]
+    for key in keys:
+        s3.put_object(Bucket=BUCKET, Key=key, Body=b"")
+    configure(s3, BUCKET, notify(*EVERYTHING))
+    receiver.rejected_keys = {"3"}
+    s3.delete_objects(Bucket=BUCKET, Delete={"Objects": [{"Key": key} for key in keys]})
+    s3.put_object(Bucket=BUCKET, Key="3", Body=b"")
+    others = [("ObjectRemoved:Delete", key) for key in keys if key != "3"]
+    receiver.wait_for(others, 60)
+    assert max(receiver.sizes) == 8
+    refused = receiver.refused
+    wait_until(lambda: receiver.refused > refused + 3 and held() > 0, 60, server.log_tail)
+    # The rejected record outlasts a restart, which repeats none of the others.
+    assert server.stop() == 0
+    receiver.rejected_keys = set()
+    server.start()
+    receiver.wait_for([*others, ("ObjectRemoved:Delete", "3"), ("ObjectCreated:Put", "3")], 60)
+
+
+def test_a_pending_event_is_judged_by_the_rules_of_its_time(notifying, receiver):
+    server, s3 = notifying
+    receiver.is_failing = True
+    expected = []
+    # The last bucket has the name of a deleted one.
+    for step, (bucket, prefixes) in enumerate([("edited", "ab-c"), ("removed", "a-"), ("deleted", "ab"), ("deleted", "-c")]):
+        s3.create_bucket(Bucket=bucket)
+        written = []
+        for number, prefix in enumerate(prefixes):
+            rules = {} if prefix == "-" else notify("s3:ObjectCreated:*", prefix=prefix)
+            configure(s3, bucket, rules, SkipDestinationValidation=True)
+            for key in (f"{letter}{step}{number}" for letter in "abc"):
+                s3.put_object(Bucket=bucket, Key=key, Body=b"")
+                written.append({"Key": key})
+                expected += [("ObjectCreated:Put", key)] * key.startswith(prefix)
+        if step == 2:
+            s3.delete_objects(Bucket=bucket, Delete={"Objects": written})
+            s3.delete_bucket(Bucket=bucket)
+    server.kill()
+    receiver.is_failing = False
+    server.start()
+    receiver.wait_for(expected, 60)
+    assert {record["s3"]["bucket"]["ownerIdentity"]["principalId"] for record in receiver.records} == {"rustfsadmin"}
 
 
 def test_a_leader_that_dies_loses_no_event(own_cluster, receiver):

@@ -9,7 +9,7 @@ import Synchronization
 import Testing
 import TextFormats
 
-@Suite("A target hears of every change, in order")
+@Suite("A target hears of every change")
 struct DeliveryTests {
     /// Keeps the names of keys, and takes nothing while it fails.
     private final class Target: EventTarget {
@@ -21,6 +21,7 @@ struct DeliveryTests {
 
         let arn = "arn"
         let name = "target"
+        let limits = DeliveryLimits(batchSize: 1, concurrency: 4, timeout: .seconds(10))
         let state = Mutex(State())
 
         func take(_ message: [UInt8]) async throws(DeliveryProblem) {
@@ -90,8 +91,7 @@ struct DeliveryTests {
         _ engine: LocalEngine, _ target: Target, _ figures: DeliveryFigures = DeliveryFigures(),
         _ body: () async throws -> Void
     ) async throws {
-        let copies = BucketCopies(directory: "/unused", reservedByteCount: .max, logger: Self.logger)
-        let notifier = Notifier(engine: engine, region: "", copies: copies, figures: figures, logger: Self.logger)
+        let notifier = Notifier(engine: engine, region: "", figures: figures, logger: Self.logger)
         let workers = engine.workers.start([notifier.worker(for: target)])
         try await body()
         await workers.stop()
@@ -124,11 +124,9 @@ struct DeliveryTests {
             }
             target.state.withLock { $0.isFailing = false }
             try await withEngine(in: directory) { engine in
-                try await withNotifier(engine, target) { try await target.wait { $0.keys.last == keys.last } }
+                try await withNotifier(engine, target) { try await target.wait { Set($0.keys).count >= keys.count } }
             }
-            var seen: [String] = []
-            for key in target.state.withLock({ $0.keys }) where !seen.contains(key) { seen.append(key) }
-            #expect(seen == keys)
+            #expect(target.state.withLock { $0.keys.sorted() } == keys.sorted())
         }
     }
 
@@ -168,14 +166,14 @@ struct DeliveryTests {
                 try await withNotifier(engine, target, figures) {
                     try await put(["lost", "kept", "new"], engine)
                     try await target.wait { $0.failureCount >= 1 }
+                    try await target.wait { _ in figures.all.first?.figures.waitingSince != nil }
                     let changes = try await engine.listChanges(ListChanges(after: nil)).changes
-                    #expect(figures.all.first?.figures.waitingSince != nil)
                     _ = try await engine.commit([.trimChanges(changes[changes.count - 2].position)])
                     try await target.wait { _ in figures.all.first?.figures.gapCount == 1 }
                     target.state.withLock { $0.isFailing = false }
                     try await target.wait { $0.keys.count == 2 }
                 }
-                #expect(target.state.withLock { $0.keys } == ["kept", "new"])
+                #expect(target.state.withLock { $0.keys.sorted() } == ["kept", "new"])
                 #expect(figures.all.first?.figures.gapCount == 1)
             }
         }

@@ -16,11 +16,8 @@ struct MessageTests {
                 versionID: .version(CommitPosition(index: 0x1F, offset: 2)), size: 5,
                 etag: EntityTag(high: 1, low: 2, partCount: 3), revision: 0x6_0000_0000_00AB, isSequencedByRevision: isUpgraded)
         )
-        let bucket = BucketInfo(
-            name: "b", createdMilliseconds: 0, owner: Owner(canonicalID: "owner", displayName: "O"), versioning: .enabled,
-            location: "")
         let event = try #require(ObjectEvent(change.record))
-        let message = EventMessage([.init(change, event, rule: "r", bucket: bucket, region: "here")])
+        let message = EventMessage([.init(change, event, rule: "r", owner: "owner", region: "here")])
         let expected = """
             {"Records":[{"awsRegion":"here","eventName":"ObjectCreated:Copy","eventSource":"aws:s3",\
             "eventTime":"2026-11-24T05:44:10.007Z","eventVersion":"2.1",\

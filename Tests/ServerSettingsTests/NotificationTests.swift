@@ -13,12 +13,14 @@ struct NotificationTests {
         let webhooks = try load(
             """
                 - {name: a-1, url: 'https://hooks.example.com/events?a=b', secret: long-enough, ca_file: /dev/null}
-                - {name: b, url: 'http://127.0.0.1:8080', timeout_seconds: 60}
+                - {name: b, url: 'http://127.0.0.1:8080', timeout_seconds: 60, batch_size: 100, concurrency: 1}
             """
         ).configuration.notifications.webhooks
         #expect(webhooks.map(\.name) == ["a-1", "b"])
         #expect(webhooks.map(\.secret) == ["long-enough", nil])
         #expect(webhooks.map(\.timeoutSeconds) == [10, 60])
+        #expect(webhooks.map(\.batchSize) == [1, 100])
+        #expect(webhooks.map(\.concurrency) == [32, 1])
         #expect(webhooks[0].url.target == "/events?a=b")
     }
 

@@ -75,9 +75,8 @@ struct WebRequestTests {
         ])
     func status(answer: String, closes: Bool) async throws {
         try await ScriptedServer.run({ $0.send(answer, closing: closes) }) { _, port in
-            var request = WebRequest(try loopback(port))
-            (request.body, request.secondsMax) = ([1], 60)
-            #expect(try await request.sendForStatus() == 200)
+            let client = try await WebClient(try loopback(port), authorityFile: nil)
+            #expect(try await client.post([1], headers: [], seconds: 60) == 200)
         }
     }
 

@@ -303,7 +303,7 @@ tests:
             exp_annotations:
               summary: Events for the webhook hook have used 62.5% of their retention
               description: >-
-                At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the buckets.
+                At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
                 See docs/operations/monitor.md#a-webhook-is-not-accepting-events
   - name: a webhook has missed events
     interval: 5m

@@ -248,7 +248,7 @@ groups:
         annotations:
           summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their retention"
           description: >-
-            At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the buckets.
+            At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
             See docs/operations/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsLost

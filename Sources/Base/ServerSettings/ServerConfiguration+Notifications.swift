@@ -12,6 +12,10 @@ extension ServerConfiguration {
             /// PEM, readable when the configuration was loaded; nil: the system's authorities.
             package var authorityFile: String?
             package var timeoutSeconds: Int
+            /// The most events in one message.
+            package var batchSize: Int
+            /// The most messages in flight.
+            package var concurrency: Int
         }
 
         /// Each has a name of its own.
@@ -28,6 +32,8 @@ struct NotificationKeys {
         var secretFile: Located<CredentialFile>?
         var authorityFile: Located<String>?
         var timeoutSeconds: Int
+        var batchSize: Int
+        var concurrency: Int
     }
 
     private let webhooks: [Webhook]
@@ -41,7 +47,9 @@ struct NotificationKeys {
                     secret: webhook.optional("secret", .secretKey),
                     secretFile: webhook.optional("secret_file", .file(CredentialFile.secretKey)),
                     authorityFile: webhook.optional("ca_file", .path),
-                    timeoutSeconds: webhook.value("timeout_seconds", .duration(1...300, in: .seconds), default: 10).value)
+                    timeoutSeconds: webhook.value("timeout_seconds", .duration(1...300, in: .seconds), default: 10).value,
+                    batchSize: webhook.value("batch_size", .integer(1...100), default: 1).value,
+                    concurrency: webhook.value("concurrency", .integer(1...256), default: 32).value)
             }?.elements ?? []
     }
 
@@ -52,7 +60,8 @@ struct NotificationKeys {
                 guard let name = webhook.name, let url = webhook.url else { return nil }
                 return ServerConfiguration.Notifications.Webhook(
                     name: name.value, url: url.value, secret: webhook.secretFile?.value.secret ?? webhook.secret?.value,
-                    authorityFile: webhook.authorityFile?.value, timeoutSeconds: webhook.timeoutSeconds)
+                    authorityFile: webhook.authorityFile?.value, timeoutSeconds: webhook.timeoutSeconds,
+                    batchSize: webhook.batchSize, concurrency: webhook.concurrency)
             })
     }
 

@@ -46,9 +46,13 @@ package final class WebClient: Sendable {
     ///   - head: its target and its `Host` are sent as they are. The request has a body if it has a `Content-Length`.
     ///   - seconds: that each step of the exchange may take.
     package func begin(_ head: HTTPRequestHead, seconds: Int64) async throws(Failure) -> Exchange {
+        try await begin(head, body: nil, seconds: seconds)
+    }
+
+    func begin(_ head: HTTPRequestHead, body: ByteBuffer?, seconds: Int64) async throws(Failure) -> Exchange {
         await followAuthorities()
         let connector = state.withLock { $0.connector }
-        return try Exchange(head, body: nil, connector: connector, seconds: seconds)
+        return try Exchange(head, body: body, connector: connector, seconds: seconds)
     }
 
     private func followAuthorities() async {

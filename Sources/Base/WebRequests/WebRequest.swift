@@ -49,17 +49,6 @@ package struct WebRequest: Sendable {
         Answer(status: Int(head.status.code), body: try await body(after: head, of: exchange))
     }
 
-    /// For a request whose status says all: whatever becomes of the answer's body, it does not fail.
-    package func sendForStatus() async throws(WebFailure) -> Int {
-        let exchange = try await begin()
-        let head = try await exchange.answer()
-        // Servers log an error if the client hangs up before they have written their answer, so they get a moment.
-        let timer = exchange.startTimer(seconds: 1)
-        defer { timer.cancel() }
-        _ = try? await body(after: head, of: exchange)
-        return Int(head.status.code)
-    }
-
     /// For large bodies, which the caller writes or reads piece by piece. `secondsMax` then applies to each step.
     package func begin() async throws(WebFailure) -> WebClient.Exchange {
         var tls = tls

@@ -1,188 +1,221 @@
-import Checksum
 import Engines
 import Logging
 import MetadataState
 
-/// The way of one target through the change feed.
+/// The way of one target through the change feed: does what its `DeliveryQueue` decides.
 struct Delivery<Engine: CoordinatedEngine> {
-    private static var eventCountMax: Int { 100 }
+    private typealias Queue = DeliveryQueue<EventMessage.Record>
+
     /// Between two writes of the position while events flow.
     private static var savePause: Duration { .seconds(3) }
-    /// The same while the target hears of nothing. A busy feed is trimmed after minutes, and the next node must find the position in it.
-    private static var idleSavePause: Duration { .seconds(60) }
+    /// The same while the target hears of nothing. The next leader must find the position in a feed that keeps only 30 seconds.
+    private static var idleSavePause: Duration { .seconds(15) }
     /// For as long it waits for a change at once.
     private static var waitMilliseconds: UInt64 { 1000 }
-    private static var retryPauseMin: Duration { .milliseconds(250) }
-    private static var retryPauseMax: Duration { .seconds(60) }
 
     private let target: any EventTarget
     private let notifier: Notifier<Engine>
     private let context: WorkerContext
+    /// Holds at most one for each message in flight, one for the feed and one tick.
+    private let signals = AsyncStream<DeliverySignal>.makeStream()
     private var rules: Subscriptions
+    private var queue: Queue
+    private var saved: SavedProgress
     /// 0: there has been no change yet.
     private var history: UInt64
-    /// All up to here is done. Nil: all of the history is still to do.
-    private var position: CommitPosition?
-    private var saved: CommitPosition?
+    private var inFlight: [Int: (message: Queue.Message, task: Task<Result<Duration, DeliveryProblem>, Never>)] = [:]
+    private var messageCount = 0
+    private var isFeedDue = false
+    private var isTicking = false
+    private var hasWarned = false
     private var savedAt: ContinuousClock.Instant?
-    private var hasDelivered = false
-    private var retryPause = retryPauseMin
+    /// How long after `savedAt` the progress is due to be saved. Nil: nothing has happened since.
+    private var saveDelay: Duration?
 
     private var engine: Engine { notifier.engine }
 
     init(_ target: any EventTarget, _ notifier: Notifier<Engine>, _ context: WorkerContext) async throws(EngineError) {
-        (self.target, self.notifier, self.context) = (target, notifier, context)
-        rules = Subscriptions(of: target.arn, copies: notifier.copies)
         // With it, all that the node before has written is here.
-        history = try await notifier.engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .linearizable)).history
-        let cursors = try await notifier.engine.cursors(read: .eventual)
-        saved = cursors[cursorName]
-        position = saved
-        for name in cursors.keys where name.hasPrefix(cursorPrefix) && name != cursorName {
-            try await notifier.engine.write(SetCursor(name: name, position: nil))
-        }
+        let feed = try await notifier.engine.listChanges(ListChanges(after: nil, maxChanges: 1, read: .linearizable))
+        let saved = try await SavedProgress(of: target.name, history: feed.history, start: feed.beginning, notifier.engine)
+        (self.target, self.notifier, self.context) = (target, notifier, context)
+        self.saved = saved
+        history = feed.history
+        rules = Subscriptions(of: target.arn, region: notifier.region)
+        queue = Queue(from: saved.progress, limits: target.limits)
+        signals.continuation.yield(.feed)
     }
 
-    private var cursorPrefix: String { "notifications/\(target.name)/" }
-
-    private var cursorName: String { cursorPrefix + ChangeHistory.root(of: history).hexadecimal }
-
-    /// Looks at the next changes, tells the target of those that it is to hear of, or waits for some.
+    /// Waits for changes, and returns when none of their events is pending.
     ///
     /// - Throws: what the engine throws. Begin anew then.
     mutating func step() async throws(EngineError) -> Worker.Next {
-        try await rules.renew(engine)
-        guard !rules.names.isEmpty, history != 0 else { return try await rest() }
-        if position == nil, let start = rules.start(in: history), start > 0 {
-            position = CommitPosition(index: start, offset: .max)
+        if queue.isEmpty { context.markIdle() }
+        for await signal in signals.stream {
+            switch signal {
+            case .feed: isFeedDue = true
+            case .answer(let number): await finish(number)
+            case .tick: try await tick()
+            }
+            if isFeedDue, queue.hasRoom { try await read() }
+            // Another node may have taken over meanwhile.
+            while context.isActive, let message = queue.next() { send(message) }
+            if !isTicking, !queue.isEmpty { startTick() }
+            await saveIfDue()
+            if queue.isEmpty || !context.isActive { break }
         }
-        let page = try await nextPage()
-        // Rules that are not known yet may want to hear of what follows.
-        let areNewest = try rules.areNewest(engine)
-        let end = areNewest ? page.end : min(page.end, CommitPosition(index: rules.index, offset: .max))
-        guard try await deliver(page.changes.filter { $0.position <= end }) else { return try await noteDelay() }
-        position = max(end, position ?? end)
-        context.succeed()
-        await saveIfDue()
-        if page.isLast, areNewest {
+        if queue.isEmpty {
             notifier.figures.change(target.name) { $0.waitingSince = nil }
-            context.markIdle()
-            await engine.awaitChange(after: page.end.index, milliseconds: Self.waitMilliseconds)
+            noteRecovery()
+            context.succeed()
         }
         return .again
     }
 
-    /// No bucket names the target.
-    private mutating func rest() async throws(EngineError) -> Worker.Next {
-        notifier.figures.change(target.name) { $0.waitingSince = nil }
-        if saved != nil { try await engine.write(SetCursor(name: cursorName, position: nil)) }
-        (saved, position, savedAt) = (nil, nil, nil)
-        let feed = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0, read: .eventual))
-        if history == 0 { history = feed.history }
-        context.succeed()
-        context.markIdle()
-        await engine.awaitChange(after: feed.end.index, milliseconds: Self.waitMilliseconds)
-        return .again
-    }
+    // MARK: The feed
 
-    /// What is gone by now is passed over.
-    private mutating func nextPage() async throws(EngineError) -> ListChangesPage {
+    private mutating func read() async throws(EngineError) {
+        isFeedDue = false
+        let (engine, signal, position) = (self.engine, signals.continuation, queue.readPosition)
         do throws(EngineError) {
-            return try await engine.listChanges(
-                ListChanges(after: position, history: history, buckets: rules.names, read: .eventual))
+            let page = try await engine.listChanges(ListChanges(after: position, history: history, read: .eventual))
+            history = page.history
+            let events = try await rules.events(in: page, after: position, engine)
+            queue.add(events, upTo: page.end)
+            context.advance()
+            if !page.changes.isEmpty { saveDelay = saveDelay ?? Self.idleSavePause }
+            if page.isLast {
+                let (index, milliseconds) = (page.end.index, Self.waitMilliseconds)
+                Task { @concurrent in
+                    await engine.awaitChange(after: index, milliseconds: milliseconds)
+                    signal.yield(.feed)
+                }
+                return
+            }
         } catch {
             guard error.code == .changesExpired else { throw error }
-            notifier.logger.error(
-                "Changes expired before they were delivered to a notification target",
-                metadata: ["target": "\(target.name)", "behind": "\(position?.index ?? 0)"])
-            notifier.figures.change(target.name) { $0.gapCount += 1 }
-            rules.forgetDeleted()
-            let page = try await engine.listChanges(
-                ListChanges(after: nil, history: history, buckets: rules.names, read: .eventual))
-            position = page.changes.first?.position.previous
-            return page
+            let beginning = try await oldestChange().beginning
+            queue.add([], upTo: beginning)
+            noteGap(after: position)
         }
+        signal.yield(.feed)
+    }
+
+    private func oldestChange() async throws(EngineError) -> ListChangesPage {
+        try await engine.listChanges(ListChanges(after: nil, history: history, maxChanges: 1, read: .eventual))
+    }
+
+    private mutating func noteGap(after position: CommitPosition) {
+        notifier.logger.error(
+            "Changes expired before they were delivered to a notification target",
+            metadata: ["target": "\(target.name)", "behind": "\(position.index)"])
+        notifier.figures.change(target.name) { $0.gapCount += 1 }
+        saveDelay = Self.savePause
+    }
+
+    // MARK: Time
+
+    private mutating func startTick() {
+        isTicking = true
+        let (clock, pause, signal) = (context.clock, Queue.tickPause, signals.continuation)
+        Task { @concurrent in
+            try? await clock.sleep(for: pause)
+            signal.yield(.tick)
+        }
+    }
+
+    private mutating func tick() async throws(EngineError) {
+        isTicking = false
+        guard !queue.isEmpty else { return }
+        let oldest = try await oldestChange()
+        if queue.expire(upTo: oldest.beginning) > 0 { noteGap(after: oldest.beginning) }
+        queue.tick()
+        let waitingSince = queue.oldestTimestamp
+        notifier.figures.change(target.name) {
+            ($0.waitingSince, $0.keptSince) = (waitingSince, oldest.changes.first?.record.timestamp)
+        }
+        noteRecovery()
     }
 
     // MARK: Messages
 
-    /// - Returns: false: the target did not take all. The others are to come again.
-    private mutating func deliver(_ changes: [ListedChange]) async throws(EngineError) -> Bool {
-        var doneCount = 0
-        defer { rules.pass(changes.prefix(doneCount)) }
-        var records: [EventMessage.Record] = []
-        var first: UInt64?
-        for (place, change) in changes.enumerated() {
-            if let record = try await rules.message(of: change, history: history, region: notifier.region, engine) {
-                records.append(record)
-                first = first ?? change.record.timestamp
-            }
-            let isFull = records.count == Self.eventCountMax
-            guard isFull || place == changes.count - 1, !records.isEmpty else { continue }
-            notifier.figures.change(target.name) { $0.waitingSince = first }
-            // Another node may have taken over meanwhile.
-            guard engine.isInCharge, await send(records) else { return false }
-            (position, doneCount) = (change.position, place + 1)
-            (records, first) = ([], nil)
+    private mutating func send(_ message: Queue.Message) {
+        messageCount += 1
+        let (target, clock, number, signal) = (self.target, context.clock, messageCount, signals.continuation)
+        let records = message.events
+        let task = Task { @concurrent () -> Result<Duration, DeliveryProblem> in
+            defer { signal.yield(.answer(number)) }
+            let start = clock.now
+            do throws(DeliveryProblem) { try await target.take(EventMessage(records).bytes) } catch { return .failure(error) }
+            return .success(start.duration(to: clock.now))
         }
-        doneCount = changes.count
-        return true
+        inFlight[number] = (message, task)
     }
 
-    private mutating func send(_ records: [EventMessage.Record]) async -> Bool {
-        do throws(DeliveryProblem) { try await target.take(EventMessage(records).bytes) } catch {
+    private mutating func finish(_ number: Int) async {
+        guard let sent = inFlight.removeValue(forKey: number) else { return }
+        switch await sent.task.value {
+        case .success(let time):
+            queue.accept(sent.message, isSlow: time > target.limits.timeout / 3)
+            saveDelay = Self.savePause
+            let count = sent.message.events.count
+            context.advance(by: count)
+            context.succeed()
+            notifier.figures.change(target.name) { $0.deliveredCount += UInt64(count) }
+        case .failure(let problem):
+            queue.fail(sent.message)
+            saveDelay = Self.savePause
             notifier.figures.change(target.name) { $0.failureCount += 1 }
-            context.fail("\(error)")
-            if retryPause == Self.retryPauseMin {
-                notifier.logger.warning(
-                    "A notification target is not accepting events; delivery will be retried",
-                    metadata: ["target": "\(target.name)", "reason": "\(error)"])
-            }
-            return false
+            context.fail("\(problem)")
+            guard !hasWarned else { return }
+            hasWarned = true
+            let position = sent.message.position
+            notifier.logger.warning(
+                "A notification target is not accepting events; delivery will be retried",
+                metadata: [
+                    "target": "\(target.name)", "reason": "\(problem)", "change": "\(position.index)-\(position.offset)",
+                ])
         }
-        if retryPause > Self.retryPauseMin {
-            notifier.logger.notice("A notification target is accepting events again", metadata: ["target": "\(target.name)"])
-        }
-        retryPause = Self.retryPauseMin
-        hasDelivered = true
-        context.advance(by: records.count)
-        notifier.figures.change(target.name) { $0.deliveredCount += UInt64(records.count) }
-        return true
     }
 
-    /// The wait grows with each of the target's failures, but not with the engine's.
-    private mutating func noteDelay() async throws(EngineError) -> Worker.Next {
-        let oldest = try await engine.listChanges(ListChanges(after: nil, maxChanges: 1, read: .eventual)).changes.first
-        notifier.figures.change(target.name) { $0.keptSince = oldest?.record.timestamp }
-        await saveIfDue()
-        defer { retryPause = min(retryPause * 2, Self.retryPauseMax) }
-        return .wait(retryPause)
+    private mutating func noteRecovery() {
+        guard hasWarned, !queue.hasFailures else { return }
+        hasWarned = false
+        notifier.logger.notice("A notification target is accepting events again", metadata: ["target": "\(target.name)"])
     }
 
     // MARK: The position
 
     private mutating func saveIfDue() async {
-        guard let position, position != saved else { return }
-        let pause = hasDelivered ? Self.savePause : Self.idleSavePause
-        if let savedAt, savedAt.duration(to: context.clock.now) < pause { return }
-        savedAt = context.clock.now
-        // If it fails, it is tried again. Until then a change of the leader repeats more.
-        do throws(EngineError) { try await engine.write(SetCursor(name: cursorName, position: position)) } catch {
-            return
-        }
-        (saved, hasDelivered) = (position, false)
+        guard let saveDelay, context.isActive else { return }
+        if let savedAt, savedAt.duration(to: context.clock.now) < saveDelay { return }
+        await save()
     }
 
-    /// Saves the position when the node stops, so that the next leader repeats no events.
-    func leave() async {
-        guard let position, hasDelivered else { return }
-        try? await engine.write(SetCursor(name: cursorName, position: position))
+    private mutating func save() async {
+        savedAt = context.clock.now
+        let (progress, history, engine) = (queue.progress(since: saved.progress.position), self.history, self.engine)
+        // If it fails, it is tried again. Until then a change of the leader repeats more.
+        do throws(EngineError) { try await saved.save(progress, history: history, engine) } catch { return }
+        saveDelay = nil
+    }
+
+    /// Waits for the answers and saves the position when the node stops, so that the next leader repeats little.
+    mutating func leave() async {
+        for number in Array(inFlight.keys) { await finish(number) }
+        if saveDelay == Self.savePause { await save() }
     }
 }
 
-extension CommitPosition {
-    /// Nothing is between the two.
-    fileprivate var previous: CommitPosition {
-        offset == 0 ? CommitPosition(index: index - 1, offset: .max) : CommitPosition(index: index, offset: offset - 1)
-    }
+private enum DeliverySignal: Sendable {
+    /// It may have more changes.
+    case feed
+    /// To the message with this number.
+    case answer(Int)
+    case tick
+}
+
+extension ListChangesPage {
+    /// Of the feed's first page: the position after which the feed has all changes.
+    fileprivate var beginning: CommitPosition { changes.first?.position.previous ?? end }
 }

@@ -59,7 +59,8 @@ package struct EventMessage: Encodable, Sendable {
     /// One event as MinIO sends it to a client that listens: its name begins with `s3:`, and the key is not encoded.
     package init(toListener change: ListedChange, name: String, bucket: BucketInfo, region: String) {
         // Of a bucket there is as little to tell as of an object that was deleted.
-        var record = Record(change, ObjectEvent(change.record) ?? .deleted, rule: "Config", bucket: bucket, region: region)
+        var record = Record(
+            change, ObjectEvent(change.record) ?? .deleted, rule: "Config", owner: bucket.owner.canonicalID, region: region)
         record.eventName = name
         record.s3.object.key = String(decoding: change.record.key, as: UTF8.self)
         records = [record]
@@ -87,8 +88,8 @@ package struct EventMessage: Encodable, Sendable {
 extension EventMessage.Record {
     /// - Parameters:
     ///   - rule: that wants to hear of it.
-    ///   - bucket: as it is now.
-    package init(_ change: ListedChange, _ event: ObjectEvent, rule: String, bucket: BucketInfo, region: String) {
+    ///   - owner: the canonical id of the bucket's owner.
+    package init(_ change: ListedChange, _ event: ObjectEvent, rule: String, owner: String, region: String) {
         let record = change.record
         let isRemoval = [.deleted, .deleteMarkerCreated, .expired, .expiredByMarker].contains(event)
         awsRegion = region
@@ -100,7 +101,7 @@ extension EventMessage.Record {
         s3 = Entity(
             configurationId: rule,
             bucket: Bucket(
-                name: record.bucket, ownerIdentity: Identity(principalId: bucket.owner.canonicalID),
+                name: record.bucket, ownerIdentity: Identity(principalId: owner),
                 arn: "arn:aws:s3:::\(record.bucket)"),
             object: Object(
                 key: URLEscape.encode(record.key), size: isRemoval ? nil : record.size,

@@ -4,7 +4,7 @@ import MetadataState
 
 /// Tells targets of the changes that buckets want them to hear of, as long as this node is in charge of that.
 ///
-/// Each target is served by itself, in the order of the log, one message after the other. Its position in the change feed is replicated
+/// Each target is served by itself, and each key's events in the order of the log. Its position in the change feed is replicated
 /// every few seconds. So another node goes on where this one ends, and repeats what was delivered since.
 package struct Notifier<Engine: CoordinatedEngine>: Sendable {
     /// How often to check for leadership.
@@ -12,15 +12,11 @@ package struct Notifier<Engine: CoordinatedEngine>: Sendable {
 
     let engine: Engine
     let region: String
-    let copies: BucketCopies
     let figures: DeliveryFigures
     let logger: Logger
 
-    package init(
-        engine: Engine, region: String, copies: BucketCopies, figures: DeliveryFigures, logger: Logger
-    ) {
+    package init(engine: Engine, region: String, figures: DeliveryFigures, logger: Logger) {
         (self.engine, self.region, self.figures, self.logger) = (engine, region, figures, logger)
-        self.copies = copies
     }
 
     package func worker(for target: any EventTarget) -> Worker {

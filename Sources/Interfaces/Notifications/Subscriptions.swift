@@ -1,141 +1,161 @@
+import Crypto
 import Engines
 import IAM
 import MetadataState
 import S3API
 
-/// What buckets want one target to hear. Only the rules that are in use stay in memory.
+/// Finds the changes that one target is to hear of, by the rules that their buckets had at the time.
+///
+/// An edit of the rules, or the deletion of the bucket, leaves the former rules in the feed. So a change is judged by what the next
+/// such edit has replaced, or else by the bucket's present rules.
 struct Subscriptions {
-    private typealias Rule = NotificationConfiguration.Rule
+    typealias Item = DeliveryQueue<EventMessage.Record>.Item
 
-    private struct Bucket: Sendable {
-        let name: String
-        let kept: BucketCopy
-        /// Of its earliest rule.
-        let start: NotificationConfiguration.FeedPlace
+    private struct Rules: Sendable {
+        /// `BucketInfo.documents`, for present rules.
+        let version: CommitPosition?
+        let owner: String
+        let all: [NotificationConfiguration.Rule]
+    }
+
+    private enum Source: Hashable, Sendable {
+        case present(BucketID)
+        case replaced(at: CommitPosition)
     }
 
     private static let cacheByteCountMax = 16 << 20
+    /// Exceeded by at most two pages. Later edits are searched for again for each page.
+    private static let editCountMax = 100_000
 
     private let arn: String
-    private let copies: BucketCopies
-    private var buckets: [BucketID: Bucket] = [:]
-    /// Those that were deleted, until the feed comes to that: what was deleted with them is still told.
-    private var deleted: [BucketID: Bucket] = [:]
-    private var cache = FairCache<BucketID, [Rule]>(byteCountMax: Subscriptions.cacheByteCountMax)
-    /// Of the buckets' records that the rules were made from, or of earlier ones.
-    private var revision: BucketRevision?
-    /// The entry of the log up to which the rules are true in any case.
-    private(set) var index: UInt64 = 0
-    /// Of all these buckets, and perhaps of some that are no longer needed.
-    private(set) var names: Set<String> = []
+    private let region: String
+    private var cache = FairCache<Source, Rules>(byteCountMax: Subscriptions.cacheByteCountMax)
+    /// All edits after `passed` and up to `searched`.
+    private var edits: [BucketID: ArraySlice<CommitPosition>] = [:]
+    private var editCount = 0
+    private var passed: CommitPosition?
+    private var searched = CommitPosition(index: 0, offset: 0)
 
-    init(of arn: String, copies: BucketCopies) { (self.arn, self.copies) = (arn, copies) }
+    init(of arn: String, region: String) { (self.arn, self.region) = (arn, region) }
 
-    /// Reads them again where a bucket has changed.
-    mutating func renew(_ engine: some CoordinatedEngine) async throws(EngineError) {
-        let newest = try engine.bucketRevision()
-        guard newest != revision else { return }
-        let index = try await engine.index(of: .eventual)
-        let found = try await scan(engine, known: newest.stateID == revision?.stateID ? buckets : [:])
-        var counts: [String: Int] = [:]
-        for bucket in deleted.values { counts[bucket.kept.account, default: 0] += 1 }
-        for (id, bucket) in buckets where found[id] == nil {
-            let present = try? await engine.getBucket(BucketReference(name: bucket.name, requiredOwner: nil), read: .eventual)
-            guard present?.id != id, counts[bucket.kept.account, default: 0] < BucketCopies.deletedCountMax else { continue }
-            counts[bucket.kept.account, default: 0] += 1
-            deleted[id] = bucket
-        }
-        (buckets, self.index, revision) = (found, index, newest)
-        names = Set(buckets.values.lazy.map(\.name)).union(deleted.values.lazy.map(\.name))
-    }
-
-    private mutating func scan(_ engine: some CoordinatedEngine, known: [BucketID: Bucket]) async throws(EngineError)
-        -> [BucketID: Bucket]
+    /// - Parameter page: all changes that follow `start`.
+    mutating func events(in page: ListChangesPage, after start: CommitPosition, _ engine: some CoordinatedEngine)
+        async throws(EngineError) -> [Item]
     {
-        var found: [BucketID: Bucket] = [:]
-        var next: String? = ""
-        var spent = Duration.zero
-        while let first = next {
-            if Task.isCancelled { throw EngineError(.unavailable, "the engine is stopping") }
-            let page = try await engine.buckets(with: .notification, from: first) { known[$0.id]?.kept.version == $0.documents }
-            spent += page.time
-            for bucket in page.found.buckets {
-                let id = bucket.info.id
-                if let document = bucket.document {
-                    found[id] = await keep(document, of: bucket.info)
-                } else {
-                    found[id] = known[id]
-                }
+        if passed != start { (edits, editCount, searched) = ([:], 0, start) }
+        passed = nil
+        note(page)
+        let changes = page.changes
+        var items = [Item?](repeating: nil, count: changes.count)
+        let byBucket = Dictionary(grouping: changes.indices.filter { ObjectEvent(changes[$0].record) != nil }) {
+            changes[$0].record.bucketID
+        }
+        // Before the search for edits, which then shows whether these rules are too new.
+        for places in byBucket.values {
+            guard let rules = try await presentRules(of: changes[places[0]].record, engine) else { continue }
+            for place in places { items[place] = item(of: changes[place], by: rules, history: page.history) }
+        }
+        var distant: [BucketID: CommitPosition] = [:]
+        if !byBucket.isEmpty { distant = try await searchEdits(of: Set(byBucket.keys), history: page.history, engine) }
+        var byEdit: [CommitPosition: [Int]] = [:]
+        for (place, change) in changes.enumerated() {
+            let id = change.record.bucketID
+            if change.record.formerRules != nil {
+                _ = edits[id]?.popFirst()
+                editCount -= 1
+                if edits[id]?.isEmpty == true { edits[id] = nil }
+            } else if ObjectEvent(change.record) != nil, let edit = edits[id]?.first ?? distant[id] {
+                byEdit[edit, default: []].append(place)
             }
-            next = page.found.next
         }
-        // Of very many buckets, some always change: no more than a tenth of the time is for looking at all of them.
-        try? await Task.sleep(for: spent * 9)
-        return found
-    }
-
-    /// - Returns: nil if no rule names the target.
-    private mutating func keep(_ document: [UInt8], of info: BucketInfo) async -> Bucket? {
-        let rules = parse(document, of: info)
-        guard var start = rules.first?.start else { return nil }
-        for rule in rules { start.index = min(start.index, rule.start.index(in: start.history)) }
-        var documents = BucketDocuments()
-        documents[.notification] = document
-        return Bucket(
-            name: info.name, kept: await copies.copy(info, with: documents, for: info.owner.canonicalID), start: start)
-    }
-
-    private mutating func parse(_ document: [UInt8], of info: BucketInfo) -> [Rule] {
-        // What cannot be read was written by a newer version.
-        let rules = (try? NotificationConfiguration(stored: document))?.rules.filter { [arn] in $0.target == arn } ?? []
-        cache.insert(rules, for: info.id, of: info.owner.canonicalID, byteCount: 256 + (rules.isEmpty ? 0 : 2 * document.count))
-        return rules
-    }
-
-    private mutating func rules(of info: BucketInfo, _ kept: BucketCopy, _ engine: some CoordinatedEngine)
-        async throws(EngineError) -> [Rule]
-    {
-        if let rules = cache[info.id] { return rules }
-        if let documents = await kept.documents() { return parse(documents[.notification], of: info) }
-        // A bucket that still exists does not depend on its copy.
-        let documents = try await engine.scan(.eventual) { reader throws(MetadataReadError) -> BucketDocuments in
-            guard let record = try reader.bucket(named: info.name), record.id == info.id else { return BucketDocuments() }
-            return try reader.metadata.documents(of: record)
+        for (edit, places) in byEdit {
+            let former = try await rules(replacedAt: edit, history: page.history, engine)
+            for place in places { items[place] = item(of: changes[place], by: former, history: page.history) }
         }
-        return parse(documents[.notification], of: info)
+        passed = page.end
+        return items.compactMap { $0 }
     }
 
-    /// Whether no bucket has changed since. If one has, changes behind `index` need newer rules.
-    func areNewest(_ engine: some CoordinatedEngine) throws(EngineError) -> Bool { try engine.bucketRevision() == revision }
-
-    /// - Parameter history: of the change.
-    /// - Returns: the change as the target is to hear of it; nil: it is not.
-    mutating func message(of change: ListedChange, history: UInt64, region: String, _ engine: some CoordinatedEngine)
-        async throws(EngineError) -> EventMessage.Record?
-    {
+    private func item(of change: ListedChange, by rules: Rules, history: UInt64) -> Item? {
         let record = change.record
-        guard let event = ObjectEvent(record), let bucket = buckets[record.bucketID] ?? deleted[record.bucketID] else {
-            return nil
+        guard let event = ObjectEvent(record) else { return nil }
+        let rule = rules.all.first { $0.start.index(in: history) < change.position.index && $0.wants(event, key: record.key) }
+        guard let rule else { return nil }
+        // Lanes are stored, and nobody should be able to choose a key that shares the lane of somebody else's.
+        let lane = SHA256.hash(data: Array("\(record.bucket)/".utf8) + record.key).prefix(8).reduce(UInt64(0)) {
+            $0 << 8 | UInt64($1)
         }
-        let info = bucket.kept.info(name: bucket.name)
-        let rule = try await rules(of: info, bucket.kept, engine).first { rule in
-            rule.start.index(in: history) < change.position.index && rule.wants(event, key: record.key)
-        }
-        return rule.map { EventMessage.Record(change, event, rule: $0.id, bucket: info, region: region) }
+        return Item(
+            EventMessage.Record(change, event, rule: rule.id, owner: rules.owner, region: region), lane: lane,
+            position: change.position, timestamp: record.timestamp)
     }
 
-    /// These changes will not come again.
-    mutating func pass(_ changes: ArraySlice<ListedChange>) {
-        guard !deleted.isEmpty else { return }
-        for change in changes where change.record.kind == .bucketDeleted { deleted[change.record.bucketID] = nil }
-        if deleted.isEmpty { forgetDeleted() }
+    // MARK: Edits
+
+    private mutating func note(_ page: ListChangesPage) {
+        for change in page.changes where change.position > searched && change.record.formerRules != nil {
+            edits[change.record.bucketID, default: []].append(change.position)
+            editCount += 1
+        }
+        searched = max(searched, page.end)
     }
 
-    /// The feed does not have their deletion any more.
-    mutating func forgetDeleted() { (deleted, names) = ([:], Set(buckets.values.lazy.map(\.name))) }
+    /// Reads ahead to the end of the feed. - Returns: the first edit of each of these buckets that `edits` has no room for.
+    private mutating func searchEdits(of buckets: Set<BucketID>, history: UInt64, _ engine: some CoordinatedEngine)
+        async throws(EngineError) -> [BucketID: CommitPosition]
+    {
+        let end = CommitPosition(index: try await engine.index(of: .eventual), offset: .max)
+        var distant: [BucketID: CommitPosition] = [:]
+        var position = searched
+        while position < end {
+            if Task.isCancelled { throw EngineError(.unavailable, "the engine is stopping") }
+            let page = try await engine.listChanges(ListChanges(after: position, history: history, read: .eventual))
+            position = page.end
+            if editCount < Self.editCountMax {
+                note(page)
+                continue
+            }
+            for change in page.changes where change.record.formerRules != nil && buckets.contains(change.record.bucketID) {
+                if distant[change.record.bucketID] == nil { distant[change.record.bucketID] = change.position }
+            }
+        }
+        return distant
+    }
 
-    /// The entry behind which the first of them begins. A rule that was set during the scan may be unknown, so it is at most `index`.
-    func start(in history: UInt64) -> UInt64? {
-        buckets.values.map { min($0.start.index(in: history), index) }.min()
+    // MARK: Rules
+
+    private mutating func presentRules(of change: ChangeRecord, _ engine: some CoordinatedEngine) async throws(EngineError)
+        -> Rules?
+    {
+        let (name, id) = (change.bucket, change.bucketID)
+        let known = cache[.present(id)]
+        if let info = engine.bucketAtHand(name), info.id == id, info.documents == known?.version { return known }
+        let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) -> (BucketRecord, [UInt8])? in
+            guard let record = try reader.bucket(named: name), record.id == id else { return nil }
+            return (record, try reader.metadata.documents(of: record)[.notification])
+        }
+        // At an earlier cluster version, a deleted bucket leaves no rules in the feed.
+        guard let (record, document) = found else { return engine.canStore(.pendingEvents) ? nil : known }
+        return parse(document, version: record.documents, owner: record.owner.canonicalID, from: .present(id))
+    }
+
+    private mutating func rules(replacedAt edit: CommitPosition, history: UInt64, _ engine: some CoordinatedEngine)
+        async throws(EngineError) -> Rules
+    {
+        if let rules = cache[.replaced(at: edit)] { return rules }
+        let page = try await engine.listChanges(
+            ListChanges(after: edit.previous, history: history, maxChanges: 1, read: .eventual))
+        guard let former = page.changes.first?.record.formerRules else {
+            throw EngineError(.corruption, "a change has lost its notification rules")
+        }
+        return parse(former.document, version: nil, owner: former.owner, from: .replaced(at: edit))
+    }
+
+    private mutating func parse(_ document: [UInt8], version: CommitPosition?, owner: String, from source: Source) -> Rules {
+        // What cannot be read was written by a newer version.
+        let all = (try? NotificationConfiguration(stored: document))?.rules.filter { [arn] in $0.target == arn } ?? []
+        let rules = Rules(version: version, owner: owner, all: all)
+        cache.insert(rules, for: source, of: owner, byteCount: 256 + (all.isEmpty ? 0 : 2 * document.count))
+        return rules
     }
 }

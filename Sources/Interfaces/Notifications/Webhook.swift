@@ -1,40 +1,49 @@
 package import Addresses
 import Crypto
 import Foundation
+import Synchronization
 import WebRequests
 
 /// A target that is asked by HTTP: each message is the body of a POST, and taken if the answer is a 2xx, whatever its body.
-package struct Webhook: EventTarget {
+package final class Webhook: EventTarget {
     package let arn: String
     package let name: String
+    package let limits: DeliveryLimits
     private let url: ServiceURL
     private let secret: String?
     private let authorityFile: String?
-    private let secondsMax: Int64
+    /// Made for the first message, so that an unusable CA file does not keep the node from starting.
+    private let client = Mutex<WebClient?>(nil)
 
     /// - Parameters:
     ///   - secret: nil: messages are not signed.
     ///   - authorityFile: PEM; nil: the system's authorities.
     package init(
-        name: String, region: String, url: ServiceURL, secret: String?, authorityFile: String?, secondsMax: Int64
+        name: String, region: String, url: ServiceURL, secret: String?, authorityFile: String?, limits: DeliveryLimits
     ) {
         arn = "arn:rustfs:sqs:\(region):\(name):webhook"
         (self.name, self.url, self.secret, self.authorityFile) = (name, url, secret, authorityFile)
-        self.secondsMax = secondsMax
+        self.limits = limits
     }
 
     package func take(_ message: [UInt8]) async throws(DeliveryProblem) {
-        var request = WebRequest(url)
-        request.headers = [("Content-Type", "application/json")]
+        var headers = [("Content-Type", "application/json")]
         if let secret {
             let signature = Self.signature(of: message, secret: secret, secondsSince1970: Int(Date().timeIntervalSince1970))
-            request.headers.append(("X-Rustfs-Signature", signature))
+            headers.append(("X-Rustfs-Signature", signature))
         }
-        request.body = message
-        (request.authorityFile, request.secondsMax) = (authorityFile, secondsMax)
         let status: Int
-        do throws(WebFailure) { status = try await request.sendForStatus() } catch { throw DeliveryProblem(error.description) }
+        do throws(WebFailure) {
+            status = try await currentClient().post(message, headers: headers, seconds: limits.timeout.components.seconds)
+        } catch { throw DeliveryProblem(error.description) }
         guard (200..<300).contains(status) else { throw DeliveryProblem("it returned status \(status)") }
+    }
+
+    private func currentClient() async throws(WebFailure) -> WebClient {
+        if let kept = client.withLock({ $0 }) { return kept }
+        let new = try await WebClient(url, authorityFile: authorityFile)
+        client.withLock { $0 = new }
+        return new
     }
 
     /// The value of `X-Rustfs-Signature`. The time is signed with the message, so that a receiver can refuse old ones.

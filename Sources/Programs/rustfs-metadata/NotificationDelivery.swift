@@ -9,7 +9,10 @@ extension EventTargets {
             configuration.notifications.webhooks.map { webhook in
                 Webhook(
                     name: webhook.name, region: configuration.s3.region, url: webhook.url, secret: webhook.secret,
-                    authorityFile: webhook.authorityFile, secondsMax: Int64(webhook.timeoutSeconds))
+                    authorityFile: webhook.authorityFile,
+                    limits: DeliveryLimits(
+                        batchSize: webhook.batchSize, concurrency: webhook.concurrency,
+                        timeout: .seconds(webhook.timeoutSeconds)))
             })
     }
 }

@@ -227,7 +227,7 @@ private struct Node: Service {
                 engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
                 isStopping: { !status.isServing })
             let watchers = [history.worker, disks.worker, balancing.worker, accessLog?.worker].compactMap { $0 }
-            let serverWorkers = backend.engine.workers.start(watchers + workers(backend, copies))
+            let serverWorkers = backend.engine.workers.start(watchers + workers(backend))
             // They wind down while the last requests finish. The engine waits for them when it closes.
             defer { for group in [engineWorkers, serverWorkers] { group.cancel() } }
             announce(s3: s3Addresses, admin: adminAddresses, console: consoleAddresses, grpc: grpcAddresses, peers: peers)
@@ -238,15 +238,14 @@ private struct Node: Service {
     }
 
     /// The workers that the library does not have.
-    private func workers(_ backend: Backend<some ServedEngine, some ObjectEngine>, _ copies: BucketCopies) -> [Worker] {
+    private func workers(_ backend: Backend<some ServedEngine, some ObjectEngine>) -> [Worker] {
         let (engine, iam) = (backend.engine, backend.s3Handler.iam)
         let bootstrap = Provisioner(
             wanted: configuration.bootstrap, owner: configuration.s3.owners[0],
             objectOwnership: ObjectOwnership(configuration.s3.objectOwnership), store: iam, engine: engine, logger: logger)
         let deliveries = DeliveryFigures()
         server.metrics.registerNotifications(deliveries)
-        let notifier = Notifier(
-            engine: engine, region: configuration.s3.region, copies: copies, figures: deliveries, logger: logger)
+        let notifier = Notifier(engine: engine, region: configuration.s3.region, figures: deliveries, logger: logger)
         var workers = [bootstrap.worker, MasterSecrets.worker(iam, of: engine, server.metrics, logger)]
         if let engine = engine as? ReplicatedEngine {
             workers += SupplyWatch(engine: engine, keys: backend.keys, logger: logger).workers

@@ -18,18 +18,28 @@ class Receiver:
         self.records, self.tests = [], []
         self.refused = 0
         self.is_failing = False
+        self.rejected_keys: set[str] = set()
+        self.delay_seconds = 0.0
+        # Of each message that it took: how many records it had, and the port that it came from.
+        self.sizes: list[int] = []
+        self.ports: set[int] = set()
         receiver = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1"
+
             def do_POST(self):
+                receiver.ports.add(self.client_address[1])
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 self.send_response(receiver.take(body, self.headers["X-Rustfs-Signature"]))
+                self.send_header("Content-Length", "0")
                 self.end_headers()
 
             def log_message(self, *_):
                 pass
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server.socket.listen(128)
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     @property
@@ -42,12 +52,14 @@ class Receiver:
         signed = dict(part.split("=") for part in signature.split(","))
         code = hmac.new(SECRET.encode(), signed["t"].encode() + b"." + body, hashlib.sha256).hexdigest()
         assert hmac.compare_digest(code, signed["v1"]) and abs(time.time() - int(signed["t"])) < 60
-        if self.is_failing:
+        message = json.loads(body)
+        if self.is_failing or any(record["s3"]["object"]["key"] in self.rejected_keys for record in message.get("Records", [])):
             self.refused += 1
             return 503
-        message = json.loads(body)
         if "Records" in message:
-            self.records += message["Records"]
+            time.sleep(self.delay_seconds)
+            self.sizes.append(len(message["Records"]))
+            self.records.extend(message["Records"])
         else:
             self.tests.append(message)
         return 204
@@ -63,9 +75,9 @@ class Receiver:
         return [(record["eventName"], record["s3"]["object"]["key"]) for record in self.records]
 
     def wait_for(self, events, seconds=20):
-        """Waits until as many have come, and says whether they are these, in their order."""
+        """Waits until as many have come, and says whether they are these, with those of each key in their order."""
         wait_until(lambda: len(self.records) >= len(events), seconds, lambda: f"{events}: there are {self.seen}")
-        assert self.seen == events
+        assert sorted(self.seen, key=lambda event: event[1]) == sorted(events, key=lambda event: event[1])
 
     def sequencers(self):
         """Of each key, in the order in which they first came."""

@@ -4,14 +4,14 @@ package import Logging
 package import MetadataState
 import Synchronization
 
-/// Keeps buckets' documents for readers of the change feed, which still need them after a bucket is deleted.
+/// Keeps buckets' documents for event listeners, which still need them after a bucket is deleted.
 /// Each account gets a little memory, and beyond that a file without a name. Any thread.
 package final class BucketCopies: Sendable {
     /// How many of an account's deleted buckets a reader of the feed keeps. Each takes memory besides its documents.
     package static let deletedCountMax = 100_000
     /// Ordinary accounts never need the disk.
     private static let memoryByteCountMax = 1 << 20
-    /// More than the largest notification rules of 100,000 buckets.
+    /// More than the largest policies of 100,000 buckets.
     private static let fileByteCountMax: UInt64 = 8 << 30
     /// Slots are multiples of this, so that a free one is likely to fit again.
     private static let blockByteCount = 1 << 10
@@ -131,7 +131,7 @@ package final class BucketCopies: Sendable {
         do { if let value = try result.get() { return value } } catch { reason = "\(error)" }
         if !withShare(of: account, { $0.isFailing }) {
             logger.error(
-                "Failed to keep a copy of a bucket's rules; deleting the bucket drops its pending events",
+                "Failed to keep a copy of a bucket's rules; deleting the bucket drops its listeners' pending events",
                 metadata: ["account": "\(account)", "reason": "\(reason)"])
         }
         withShare(of: account) { $0.isFailing = true }

@@ -42,8 +42,6 @@ package struct BucketTable: Sendable {
     private var records: [String: BucketRecord] = [:]
     /// Every bucket is in `records`: what is not there does not exist.
     private var isComplete = true
-    /// Of all records, since the table was made.
-    package private(set) var changeCount: UInt64 = 0
 
     /// - Throws: what the store throws.
     package init<Reader: KeyValueReader>(_ reader: MetadataReader<Reader>) throws(MetadataReadError) {
@@ -91,7 +89,6 @@ package struct BucketTable: Sendable {
     /// - Parameter reader: over the state after it.
     package mutating func update<Reader: KeyValueReader>(_ names: some Sequence<String>, _ reader: MetadataReader<Reader>) {
         for name in names {
-            changeCount += 1
             do throws(MetadataReadError) {
                 let record = try reader.bucket(named: name)
                 let hasRoom = records[name] != nil || records.count < Self.countMax
