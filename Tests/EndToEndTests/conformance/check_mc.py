@@ -9,7 +9,8 @@ import subprocess
 
 import pytest
 import requests
-from support.clients import make_client
+from support import migration
+from support.clients import error_of, make_client
 from support.cluster import wait_until
 from support.keyring import encryption_section
 from support.receiver import ARN, Receiver
@@ -18,6 +19,7 @@ from support.server import USERS, Server, write_configuration
 # Above this size mc uploads in parts.
 LARGE = random.Random(1).randbytes((16 << 20) + 1)
 ODD = "a b+ü%41.txt"
+running_source, source = migration.running_source, migration.source
 
 
 class Client:
@@ -209,6 +211,21 @@ def test_anonymous(mc, server, s3, bucket):
     for name, expected in {"download": (200, 403), "public": (200, 200), "private": (403, 403)}.items():
         mc("anonymous", "set", name, f"here/{bucket}/open/")
         assert (statuses("open/k"), statuses("closed/k")) == (expected, (403, 403))
+
+
+@pytest.mark.parametrize("folder", ["", "/open/"])
+@pytest.mark.parametrize("name", ["download", "upload", "public"])
+def test_anonymous_in_a_migrated_bucket(mc, server, s3, bucket, source, name, folder):
+    mc("anonymous", "set", name, f"here/{bucket}{folder}")
+    original = s3.get_bucket_policy(Bucket=bucket)["Policy"].encode()
+    s3.delete_bucket_policy(Bucket=bucket)
+    migration.fill(source, bucket, [])
+    source.fault = lambda method, target, *_: "?policy" in target and (200, original)
+    migration.migrate(source, server, bucket, "--from-policies", "minio")
+    assert "Anonymous" in s3.get_bucket_policy(Bucket=bucket)["Policy"]
+    assert mc("anonymous", "get", f"here/{bucket}{folder}")[0]["permission"] == name
+    mc("anonymous", "set", "none", f"here/{bucket}{folder}")
+    assert error_of(lambda: s3.get_bucket_policy(Bucket=bucket))[1] == "NoSuchBucketPolicy"
 
 
 def test_version(mc, s3, bucket):

@@ -12,9 +12,9 @@ extension S3Operations {
     // MARK: Policy
 
     func getBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        let policy = try await storedPolicy(request)
-        return HTTPResponse(
-            status: .ok, headers: ["Content-Type": "application/json"], body: .bytes(ByteBuffer(bytes: policy.text)))
+        var text = try await storedPolicy(request).text
+        if request.headers.areOfMinIOClient, let plain = AnonymousPolicy(text)?.forMinIOClient { text = plain }
+        return HTTPResponse(status: .ok, headers: ["Content-Type": "application/json"], body: .bytes(ByteBuffer(bytes: text)))
     }
 
     func putBucketPolicy(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
@@ -24,7 +24,11 @@ extension S3Operations {
         var facts = request.facts
         block.formUnion(engine.accountBlock(guarding: &facts))
         let tooLarge = S3Error("MalformedPolicy", .badRequest, "Policy is larger than \(Policy.byteCountMax) bytes")
-        let bytes = Array(try await request.body.collect(upTo: Policy.byteCountMax, else: tooLarge).bytes.readableBytesView)
+        var bytes = Array(try await request.body.collect(upTo: Policy.byteCountMax, else: tooLarge).bytes.readableBytesView)
+        if request.headers.areOfMinIOClient, let restricted = AnonymousPolicy(bytes)?.fromMinIOClient {
+            let old = BucketPolicy(stored: try await self.stored(.policy, request))
+            if AnonymousPolicy(old.text)?.forMinIOClient != nil { bytes = restricted }
+        }
         let policy = try await BucketPolicy(toPut: bytes, on: request.bucket, engine, accounts: access.credentials)
         if block.contains(.blockPublicPolicy), try isPublic(policy, request) {
             throw .accessDenied(
