@@ -30,7 +30,9 @@ bootstrap:
 # They leave no record in the feed.
 UNRECORDED = {
     "CreateMultipartUpload", "UploadPart", "UploadPartCopy", "AbortMultipartUpload", "AcknowledgeReleasedBodies", "GrantLease", "KeepAlive",
-    "RestoreObject"}
+    "RestoreObject",
+    # It changes only a bucket that was read through, so test_read_through.py checks its actor.
+    "EndReadThrough"}
 
 
 class Feed:

@@ -36,7 +36,9 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         if request.bucket.isEmpty || request.operation == .createBucket { return own }
         guard let bucket = engine.bucketAtHand(request.bucket), bucket.documents != nil || !isRoot else { return own }
         let held = bucket.documents.flatMap { documents[$0, engine.stateID]?.held }
-        if bucket.documents != nil, held == nil { return nil }
+        if bucket.documents != nil {
+            guard let held, !held.rules.needsSource || engine.readsThrough(request.bucket) else { return nil }
+        }
         if !mayTakeLong, request.isCostly(toDecideBy: held) { return nil }
         var version = request.identity.recorded?.version
         if let owner = blockingAccount(for: request, bucket, held) {
@@ -158,6 +160,9 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let (request, held) = (try await renewed(request), compiled?.held)
         let decide = { @Sendable [self] () throws(S3Error) -> BucketRight in
             guard let found = right(of: request, to: bucket, by: held) else { throw .accessDenied() }
+            if held?.rules.needsSource == true, request.operation != .endReadThrough, !engine.readsThrough(bucket.name) {
+                throw .sourceMissing
+            }
             return found
         }
         guard request.isCostly(toDecideBy: held) else { return try decide() }

@@ -149,7 +149,11 @@ private struct Node: Service {
             throw error
         }
         logger.notice("Buckets are read through from another server", metadata: ["source": "\(from.url)"])
-        try await run(front: { ReadThroughEngine(engine, source: source, buckets: from.buckets, keys: $0, logger: logger) })
+        try await run(front: { keys in
+            let front = ReadThroughEngine(engine, source: source, buckets: from.buckets, keys: keys, logger: logger)
+            engine.workers.start([front.worker])
+            return front
+        })
     }
 
     /// The one way in which a part of the node is taken down: `end` runs when `body` has, whether that has returned or thrown.

@@ -13,6 +13,8 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
     case lifecycle = 7
     /// A `BucketEncryption`.
     case encryption = 8
+    /// Some of its objects may still be only at the server that it is read through from. No client writes it.
+    case readThrough = 9
 
     /// A thousand lifecycle rules fit with the longest ids and prefixes.
     package var byteCountMax: Int { self == .lifecycle ? 3 << 19 : BucketDocuments.byteCountMax }
@@ -21,7 +23,7 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
     var affectsAccess: Bool {
         switch self {
         case .policy, .publicAccessBlock, .accessControlList, .ownershipControls: true
-        case .cors, .notification, .lifecycle, .encryption: false
+        case .cors, .notification, .lifecycle, .encryption, .readThrough: false
         }
     }
 
@@ -31,6 +33,7 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
         case .accessControlList, .ownershipControls: .accessControlLists
         case .notification: .changeFeed
         case .lifecycle, .encryption: .controls
+        case .readThrough: .safeDefaults
         }
     }
 }

@@ -4,6 +4,8 @@ package import AccessPolicy
 package enum S3Operation: Sendable, CaseIterable {
     case listBuckets
     case createBucket, headBucket, deleteBucket, getBucketLocation, getBucketVersioning, putBucketVersioning
+    /// Our own. It declares that the bucket needs its read-through source no more.
+    case endReadThrough
     case getBucketTagging, putBucketTagging, deleteBucketTagging
     /// Of S3 Control, for the tags of a bucket.
     case listTagsForResource, tagResource, untagResource
@@ -49,6 +51,8 @@ package enum S3Operation: Sendable, CaseIterable {
             Row("GetBucketVersioning", .bucket(.get, "versioning"), .getBucketVersioning, body: .none, audit: .never)
         case .putBucketVersioning:
             Row("PutBucketVersioning", .bucket(.put, "versioning"), .putBucketVersioning, body: .document, audit: .always)
+        case .endReadThrough:
+            Row("EndReadThrough", .bucket(.put, "endReadThrough"), .putBucketVersioning, body: .none, audit: .always)
         case .getBucketTagging: Row("GetBucketTagging", .bucket(.get, "tagging"), .getBucketTagging, body: .none, audit: .never)
         case .putBucketTagging:
             Row("PutBucketTagging", .bucket(.put, "tagging"), .putBucketTagging, body: .document, audit: .always)

@@ -11,6 +11,8 @@ package struct BucketRules: Sendable {
     private(set) var settings = BucketSettings.empty
     var publicAccessBlock = PublicAccessBlock()
     var ownership = ObjectOwnership.bucketOwnerEnforced
+    /// Only a node that reads the bucket through knows what it holds.
+    private(set) var needsSource = false
     private var accessControlList = AccessControlList()
     /// The number of the owner's account, which takes a hash; nil: it has not been worked out.
     private(set) var ownerAccount: String?
@@ -36,6 +38,7 @@ package struct BucketRules: Sendable {
         } catch { throw EngineError(.corruption, "a bucket configuration cannot be read: \(error)") }
         ownership = ObjectOwnership(documents)
         settings = try BucketSettings(documents)
+        needsSource = !documents[.readThrough].isEmpty
         ownerAccount = AccountID(of: bucket.owner).text
         accessControlList = AccessControlList(stored: String(decoding: documents[.accessControlList], as: UTF8.self))
     }

@@ -168,6 +168,7 @@ extension BucketDocumentKind {
         case .notification: "notification"
         case .lifecycle: "lifecycle"
         case .encryption: "encryption"
+        case .readThrough: "read-through"
         }
     }
 }

@@ -27,6 +27,41 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
         return notes
     }
 
+    /// Makes the bucket of notes, and before that marks the copy as unfinished. Notes without a mark mean that it has ended.
+    func begin() async throws(EngineError) {
+        do throws(EngineError) {
+            _ = try await engine.getBucket(BucketReference(name: notes.name, requiredOwner: nil), read: .eventual)
+            return
+        } catch {
+            guard error.code == .noSuchBucket else { throw error }
+        }
+        do throws(EngineError) { try await markUnfinished() } catch {
+            // The worker makes up for it once all members are upgraded.
+            guard error == .olderMembers else { throw error }
+        }
+        var creation = CreateBucket(name: notes.name, owner: info.owner, location: info.location)
+        creation.cause = ChangeCause.readThrough
+        do { try await engine.write(creation) } catch {
+            guard error.code == .bucketAlreadyOwnedByYou else { throw error }
+        }
+    }
+
+    /// Marks a bucket that has notes without a mark, as earlier releases leave it, if the source has a key that is not copied.
+    func markIfUnfinished() async throws {
+        guard try await engine.getBucketDocuments(reference, read: .eventual)[.readThrough].isEmpty else { return }
+        var listing = SourceListing(source, bucket: info.name, withVersions: info.versioning == .enabled)
+        while let page = try await listing.nextPage() {
+            for version in page.versions {
+                if try await !counts(version.key) { return try await markUnfinished() }
+            }
+        }
+    }
+
+    /// Nodes that do not read the bucket through refuse it from then on.
+    private func markUnfinished() async throws(EngineError) {
+        try await engine.write(SetBucketDocument(bucket: reference, kind: .readThrough, bytes: Array("unfinished".utf8)))
+    }
+
     func note(_ key: ObjectKey, read: ReadOptions = .eventual) async throws(EngineError) -> KeyNote {
         do { return try KeyNote(await engine.headObject(GetObject(bucket: notes, key: key, read: read))) } catch {
             guard error.code == .noSuchKey || error.code == .noSuchBucket else { throw error }
@@ -56,13 +91,6 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
     func commit(_ changes: [MetadataChange], moving key: ObjectKey, from old: KeyNote, to new: KeyNote)
         async throws(EngineError)
     {
-        if engine.bucketAtHand(notes.name) == nil {
-            var creation = CreateBucket(name: notes.name, owner: info.owner, location: info.location)
-            creation.cause = ChangeCause.readThrough
-            do { try await engine.write(creation) } catch {
-                guard error.code == .bucketAlreadyOwnedByYou else { throw error }
-            }
-        }
         let note = PutObject(
             bucket: notes, key: key, body: .inline(ByteBuffer()), etag: new.etag, attributes: new.attributes, owner: info.owner,
             conditions: old == .untouched ? WriteConditions(ifNoneMatch: [.any]) : WriteConditions(ifMatch: [.tag(old.etag)]))

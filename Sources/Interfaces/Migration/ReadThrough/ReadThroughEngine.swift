@@ -81,9 +81,31 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
     /// Checks the caller's right, before the source hears of anything. Nil: the bucket is not read through.
     private func open(_ bucket: BucketReference) async throws(EngineError) -> ReadThroughBucket<Base>? {
         guard try isReadThrough(bucket) else { return nil }
-        return ReadThroughBucket(
+        let opened = ReadThroughBucket(
             engine: base, source: source, keys: keys, logger: logger,
             info: try await base.getBucket(bucket, read: .linearizable))
+        try await opened.begin()
+        return opened
+    }
+
+    /// Sees to it that every unfinished bucket is marked, whether or not a client uses it.
+    package var worker: Worker {
+        let schedule = WorkerSchedule(every: .seconds(1), retry: .seconds(1)...Duration.seconds(60))
+        let names = buckets.sorted()
+        return Worker("read-through", schedule, state: names) { [self] (pending: inout [String], _) in
+            var failure: (any Error)?
+            for name in pending {
+                do {
+                    try await open(BucketReference(name: name, changedBy: .readThrough))?.markIfUnfinished()
+                    pending.removeAll { $0 == name }
+                } catch let error as EngineError where error.code == .noSuchBucket || error == .olderMembers {
+                    // `bootstrap` may still create it, and an upgrade may still end.
+                    continue
+                } catch { failure = error }
+            }
+            if let failure { throw EngineError(readingThrough: failure, logger) }
+            return pending.isEmpty ? .finished : .wait(.seconds(30))
+        }
     }
 
     private func asking<Value>(_ body: () async throws -> Value) async throws(EngineError) -> Value {

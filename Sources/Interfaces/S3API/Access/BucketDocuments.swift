@@ -136,6 +136,14 @@ extension S3Operations {
         }
     }
 
+    // MARK: Read-through
+
+    func endReadThrough(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
+        // Older members do not know this kind of document, so they could not remove it either.
+        if try await stored(.readThrough, request).isEmpty { return HTTPResponse(status: .ok, headers: [:]) }
+        return try await store(.readThrough, [], request, status: .ok)
+    }
+
     // MARK: Documents
 
     /// - Parameter missing: the error for a bucket without one, given its details.

@@ -54,6 +54,7 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
         case .getBucketLocation: produce = getBucketLocation
         case .getBucketVersioning: produce = getBucketVersioning
         case .putBucketVersioning: produce = putBucketVersioning
+        case .endReadThrough: produce = endReadThrough
         case .getBucketTagging: produce = getBucketTagging
         case .putBucketTagging: produce = putBucketTagging
         case .deleteBucketTagging: produce = deleteBucketTagging

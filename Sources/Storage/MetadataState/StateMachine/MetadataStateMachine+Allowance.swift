@@ -138,7 +138,7 @@ extension MetadataChange {
         case .setObjectACL(let request): request.accessControlList.utf8.count <= 512
         case .setBucketDocument(let request):
             switch request.kind {
-            case .policy, .publicAccessBlock, .accessControlList, .ownershipControls: true
+            case .policy, .publicAccessBlock, .accessControlList, .ownershipControls, .readThrough: true
             // A few rules are how one gets rid of old versions.
             case .lifecycle: request.bytes.count <= 4096
             case .cors, .notification, .encryption: false

@@ -15,8 +15,9 @@ extension SimulatedClients {
         // Nil removes what is there.
         let value = workload.random.chance(1, in: 4) ? nil : Array(text.utf8)
         let name = workload.random.pick(["first", "second"])
-        // The engine parses these two, so they cannot hold arbitrary bytes.
-        let kind = workload.random.pick(BucketDocumentKind.allCases.filter { $0 != .lifecycle && $0 != .encryption })
+        // The engine parses the first two, so they cannot hold arbitrary bytes. No client writes the third.
+        let kinds = BucketDocumentKind.allCases.filter { $0 != .lifecycle && $0 != .encryption && $0 != .readThrough }
+        let kind = workload.random.pick(kinds)
         switch workload.random.next(below: 7) {
         case 0: return .side(.setBucketDocument(SetBucketDocument(bucket: bucket, kind: kind, bytes: value ?? [])))
         case 1:

@@ -137,6 +137,11 @@ add(
 )
 
 
+@row("s3:EndReadThrough")
+def end_read_through(t: Noisy) -> Load:
+    return t.s3("PUT", f"{configured(t)}?endReadThrough")
+
+
 @row("s3:RestoreObject")
 def restore_object(t: Noisy) -> Load:
     path = f"{configured(t)}/archived"
