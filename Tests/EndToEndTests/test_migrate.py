@@ -212,8 +212,20 @@ def test_rights_that_the_source_has_taken_back_are_reported(source, server, tmp_
     edit(export, file, lambda entries: entries.pop(entry))
     edit(export, "users", lambda users: users.pop("ben"))
     report = migrate(source, server, bucket, "--minio-iam", export, code=1)
-    assert {"user ann", f"{bucket}?policy"} <= set(failures(report))
-    assert "user ben" in {each["what"] for each in report["remarks"]}
+    assert {"user ann", "user ben", f"{bucket}?policy"} <= set(failures(report))
+
+
+def test_a_key_that_the_source_has_changed_or_disabled_does_not_go_on_unreported(source, server, tmp_path):
+    export = shutil.copytree(EXPORT, tmp_path / "export")
+    fill(source, "rotated", [("k", b"1")])
+    migrate(source, server, "rotated", "--minio-iam", export, code=1)
+    edit(export, "users", lambda users: users["ann"].update(secretKey="ann-secret-2"))
+    assert "another secret" in failures(migrate(source, server, "rotated", "--minio-iam", export, code=1))["key ann"]
+    # The changed policy fails the user, and must not keep its key in force.
+    edit(export, "users", lambda users: users["ann"].update(status="disabled"))
+    edit(export, "policies", lambda policies: policies["photos"]["Statement"][0].update(Action=["s3:GetObjectTagging"]))
+    assert "user ann" in failures(migrate(source, server, "rotated", "--minio-iam", export, code=1))
+    assert raw(server, "GET", "/", access_key="ann", secret_key="ann-secret-1").code == "InvalidAccessKeyId"
 
 
 def test_the_page_of_a_proxy_does_not_pass_for_a_bucket_without_versions(source, server):

@@ -67,7 +67,7 @@ def test_a_wrong_listing_does_not_cut_the_history_of_a_key(source, switch, own_s
     s3.put_object(Bucket="cut", Key="always/empty", Body=b"3")
     misanswer(source, "versions=", empty)
     assert "first listing lacked" in migrate(source, own_server, "cut", code=1)["failures"][0]["why"]
-    s3 = without_source(own_server)
+    s3 = without_source(own_server, giving_up="cut")
     assert [history(s3, "cut", key) for key in keys] == [[b"1", b"2", b"3"]] * 3
 
 
@@ -231,7 +231,7 @@ def test_a_hold_does_not_move_to_a_version_with_the_same_content(source, server,
     fill_with_hold(source, bucket, [b"same"] * 3, held=1, pause=pause)
     migrate(source, server, bucket)
     source.s3.delete_object(**versions(source.s3, bucket)[0])
-    migrate(source, server, bucket, "--overwrite")
+    migrate(source, server, bucket, "--overwrite", "--keep-extra")
     found = holds(s3, bucket)
     assert found[1:] == [True, False]
     assert not (pause and found[0])
@@ -304,7 +304,7 @@ def test_a_version_that_the_source_has_rolled_back_does_not_stay_current(source,
         write(source, "rolled-back", [("k", b"same")], Metadata={"name": name})
     migrate(source, server, "rolled-back")
     source.s3.delete_object(**versions(source.s3, "rolled-back")[1])
-    assert [migrate(source, server, "rolled-back", "--overwrite")["copied"] for _ in range(2)] == [1, 0]
+    assert [migrate(source, server, "rolled-back", "--overwrite", "--keep-extra")["copied"] for _ in range(2)] == [1, 0]
     assert s3.head_object(Bucket="rolled-back", Key="k")["Metadata"] == {"name": "a"}
 
 
@@ -316,7 +316,7 @@ def test_an_object_that_was_written_again_does_not_keep_its_old_date(source, ser
     source.s3.delete_object(**versions(source.s3, bucket)[0])
     time.sleep(1)
     write(source, bucket, [("k", b"same")])
-    assert [migrate(source, server, bucket, "--overwrite")["copied"] for _ in range(2)] == [1, 0]
+    assert [migrate(source, server, bucket, "--overwrite", "--keep-extra")["copied"] for _ in range(2)] == [1, 0]
     ours, theirs = (client.head_object(Bucket=bucket, Key="k")["LastModified"] for client in (s3, source.s3))
     assert ours >= theirs
 
@@ -363,7 +363,7 @@ def test_the_hold_of_an_object_that_was_written_again_spares_its_earlier_copy(so
     time.sleep(1)
     write(source, "renewed-hold", [("k", b"same")])
     source.s3.put_object_legal_hold(**versions(source.s3, "renewed-hold")[0], LegalHold={"Status": "ON"})
-    migrate(source, server, "renewed-hold", "--overwrite")
+    migrate(source, server, "renewed-hold", "--overwrite", "--keep-extra")
     assert holds(s3, "renewed-hold") == [False, True]
 
 

@@ -16,6 +16,7 @@ from support.clients import error_of, make_client, raw
 from support.migration import PARTS, VARIABLES, arguments, fill, history, migrate, read, running_source, section, source, write  # noqa: F401
 from support.server import wait_for, write_configuration
 from support.source import MINIO
+from test_read_through import without_source
 
 UNTIL = datetime.datetime(2090, 1, 1, tzinfo=datetime.UTC)
 DEFAULT = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "COMPLIANCE", "Days": 30}}}
@@ -170,8 +171,7 @@ def test_objects_whose_keys_are_missing_are_reported_and_not_stored(source, own_
     assert "no encryption key" in failed and "test'" in failed and "SSE-C" in failed
     if way == "through":
         assert read(s3, bucket, "kms") == PARTS[0]
-    write_configuration(own_server.configuration)
-    assert list(times(make_client(own_server.restart()), bucket)) == ["plain"]
+    assert list(times(without_source(own_server, giving_up=bucket), bucket)) == ["plain"]
 
 
 def test_what_has_expired_here_is_not_copied_again(source, server):
@@ -203,7 +203,7 @@ def test_histories_still_match_when_either_server_has_expired_old_versions(sourc
         write(source, bucket, [(key, b"3")])
         client.delete_object(Bucket=bucket, Key=key, VersionId=oldest["VersionId"])
     s3.delete_object(Bucket=bucket, Key="deleted")
-    report = migrate(source, server, bucket, code=1)
+    report = migrate(source, server, bucket, "--keep-extra", code=1)
     assert [each["what"] for each in report["failures"]] == ["thinned/deleted"]
     assert [history(s3, bucket, key) for key in ("here", "there", "marked")] == [[b"2", b"3"], [b"1", b"2", b"3"], [b"0", None, b"3"]]
 

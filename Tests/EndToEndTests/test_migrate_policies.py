@@ -139,9 +139,35 @@ def test_a_bucket_whose_policy_cannot_be_read_is_locked(source, server):
 def test_a_bucket_that_is_no_longer_public_at_the_source_is_a_failure(source, server):
     fill(source, "closed", [("cat", b"meow")])
     serve(source, policy=policy("closed/*", Principal="*"))
-    assert "mc anonymous" in str(migrate(source, server, "closed", "--from-policies", "minio")["remarks"])
+    migrate(source, server, "closed", "--from-policies", "minio")
     source.fault = None
     assert "public here" in migrate(source, server, "closed", code=1)["failures"][0]["why"]
+    serve(source, policy=policy("closed/dog", Principal="*"))
+    migrate(source, server, "closed", "--from-policies", "minio", "--overwrite")
+    assert raw(server, "GET", "/closed/cat", sign=False).status == 403
+    source.fault = None
+    migrate(source, server, "closed", "--overwrite")
+    assert raw(server, "GET", "/closed?policy").status == 404
+    # A policy that was set here is never replaced.
+    make_client(server).put_bucket_policy(Bucket="closed", Policy=policy("closed/*", Principal="*"))
+    assert "public here" in migrate(source, server, "closed", "--overwrite", code=1)["failures"][0]["why"]
+
+
+def test_mc_gets_the_statements_as_minio_had_them_and_its_edits_give_users_nothing(source, server):
+    mc = {"User-Agent": "MinIO (linux; amd64) minio-go/v7.0.90 mcli/RELEASE.2025-08-13T08-35-41Z"}
+    fill(source, "edited", [("cat", b"meow"), ("secret", b"")])
+    actions = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:ListMultipartUploadParts", "s3:PutObject"]
+    statements = [
+        {"Effect": "Allow", "Principal": "*", "Action": actions, "Resource": ["arn:aws:s3:::edited/*"]},
+        {"Effect": "Deny", "Principal": "*", "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::edited/secret"]}]
+    serve(source, policy=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+    migrate(source, server, "edited", "--from-policies", "minio")
+    assert b"GetObjectVersion" in raw(server, "GET", "/edited?policy").body
+    shown = raw(server, "GET", "/edited?policy", mc).body
+    assert [each for each in json.loads(shown)["Statement"] if each["Effect"] == "Allow"] == statements[:1]
+    assert raw(server, "PUT", "/edited?policy", mc, shown).status == 204
+    callers = [{"sign": False}, {"user": "alice"}]
+    assert [raw(server, "GET", f"/edited/{key}", **who).status for who in callers for key in ("cat", "secret")] == [200, 403, 403, 403]
 
 
 def test_a_user_with_an_address_for_a_name_and_a_large_policy_arrives_whole(source, server, tmp_path):

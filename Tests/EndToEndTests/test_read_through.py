@@ -12,10 +12,11 @@ import types
 
 import pytest
 
-from support.admin import ask
+from support.admin import ask, rustfs_admin
 from support.clients import error_of, make_client, raw
 from support.light import LightClient
-from support.migration import PARTS, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
+from support.migration import PARTS, VARIABLES, fill, history, migrate, policy, read, running_source, section, source  # noqa: F401
+from support.rpc import Store, failure
 from support.server import wait_for, write_configuration
 from test_account_shares import pools, waiting
 from test_request_ids import attempt
@@ -34,9 +35,13 @@ def switch(source, own_server):
     return start
 
 
-def without_source(server):
+def without_source(server, giving_up=None):
     write_configuration(server.configuration)
-    return make_client(server.restart())
+    server.restart()
+    if giving_up:
+        run = rustfs_admin("migrate", "--end-read-through", "--to", server.s3_url, "--bucket", giving_up, environment=VARIABLES)
+        assert run.code == 0, run
+    return make_client(server)
 
 
 def names(s3, bucket, operation="list_objects_v2", **options):
@@ -52,6 +57,43 @@ def test_the_feed_tells_a_copy_from_the_write_that_needed_it(switch, own_server)
     own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
     changes = ask(own_server, "GET", "/metadata/changes?from=oldest&bucket=acted")[1]["changes"]
     assert [change["actor"] for change in changes if "key" in change] == ["(read-through)", "rustfsadmin"]
+
+
+def test_a_node_without_the_source_refuses_an_unfinished_bucket_until_it_is_given_up(source, switch, own_server):
+    switch("unfinished", [("old", b"old")]).put_object(Bucket="unfinished", Key="new", Body=b"new")
+    s3 = without_source(own_server)
+    for method, target in [("GET", "/old"), ("GET", ""), ("GET", "?versions="), ("PUT", "/old"), ("DELETE", "/old")]:
+        reply = raw(own_server, method, f"/unfinished{target}")
+        assert reply.status == 503 and b"read_through" in reply.body, reply
+    assert failure(lambda: Store(own_server.grpc_address).GetObject(bucket="unfinished", key="old"))[0] == "UNAVAILABLE"
+    s3.create_bucket(Bucket="other")
+    s3.put_object(Bucket="other", Key="k")
+    assert raw(own_server, "PUT", "/other/copy", {"x-amz-copy-source": "unfinished/old"}).status == 503
+    assert raw(own_server, "PUT", "/unfinished?endReadThrough=", user="alice").status == 403
+    assert "read_through section" in migrate(source, own_server, "unfinished", code=1)["failures"][0]["why"]
+    assert names(without_source(own_server, giving_up="unfinished"), "unfinished") == ["new"]
+    own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
+    assert ask(own_server, "GET", "/metadata/changes?from=oldest&bucket=unfinished")[1]["changes"][-1]["actor"] == "rustfsadmin"
+
+
+def test_a_bucket_with_notes_and_no_mark_is_marked_only_if_a_key_is_missing(source, switch, own_server):
+    def restart_with_source():
+        write_configuration(own_server.configuration, section(source, "unmarked"))
+        own_server.restart()
+        own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
+        wait_for(lambda: [each for each in ask(own_server, "GET", "/workers")[1]["workers"]
+                          if (each["name"], each["state"]) == ("read-through", "finished")])
+
+    # This is also how a release without marks leaves it.
+    switch("unmarked", [("old", b"old")]).put_object(Bucket="unmarked", Key="new")
+    without_source(own_server, giving_up="unmarked")
+    restart_with_source()
+    without_source(own_server)
+    assert raw(own_server, "GET", "/unmarked/old").status == 503
+    restart_with_source()
+    migrate(source, own_server, "unmarked")
+    restart_with_source()
+    assert read(without_source(own_server), "unmarked", "old") == b"old"
 
 
 def test_a_listing_with_metadata_asks_the_source(source, switch, own_server):
@@ -280,7 +322,7 @@ def test_half_a_history_is_never_shown_and_goes_on_after_a_crash(source, switch,
         release.set()
     assert read(s3, "half", "k") == b"newest" and names(s3, "half") == ["k"]
     s3.put_object(Bucket="half", Key="k", Body=b"ours")
-    assert history(without_source(own_server), "half", "k") == [b"first", None, b"slow bytes", b"".join(PARTS), b"newest", b"ours"]
+    assert history(without_source(own_server, giving_up="half"), "half", "k") == [b"first", None, b"slow bytes", b"".join(PARTS), b"newest", b"ours"]
 
 
 def test_a_failing_source_is_an_error_and_no_absence(source, switch, own_server):

@@ -71,7 +71,7 @@ def test_a_long_history_arrives_whole_although_a_later_listing_is_wrong(source, 
 
     source.fault = fault
     make_client(own_server, retries={"max_attempts": 1}).put_object(Bucket="parts", Key="k", Body=b"ours")
-    s3 = without_source(own_server)
+    s3 = without_source(own_server, giving_up="parts")
     pages = s3.get_paginator("list_object_versions").paginate(Bucket="parts", MaxKeys=1)
     found = [read(s3, "parts", "k", VersionId=page["Versions"][0]["VersionId"]) if "Versions" in page else None for page in pages]
     assert found[::-1] == [b"%d" % index if index in objects else None for index in range(len(ids))] + [b"ours"]
@@ -98,7 +98,8 @@ def test_a_resumed_copy_skips_nothing_although_the_source_has_lost_versions(sour
     for letter in lost:
         source.s3.delete_object(Bucket=bucket, Key="k", VersionId=ids[letter])
     s3.put_object(Bucket=bucket, Key="k", Body=b"!")
-    assert b"".join(body or b"-" for body in history(without_source(own_server), bucket, "k")).decode() == expected + "!"
+    s3 = without_source(own_server, giving_up=bucket)
+    assert b"".join(body or b"-" for body in history(s3, bucket, "k")).decode() == expected + "!"
 
 
 @pytest.mark.parametrize("etag", ["0" * 16 + "f" * 16, "1" * 16 + "0" * 15 + "1"])

@@ -43,13 +43,13 @@ extension BucketCopy {
         }
     }
 
-    func destination(_ bucket: String, _ controls: Destination.Controls) async throws -> Destination {
+    func destination(_ bucket: String, _ controls: Destination.Controls, _ journal: CopyJournal) async throws -> Destination {
         let isNewEnough = try await unlessOlder {
             let refusal = await target.refusal(of: BucketEncryption.Default(kind: .managed).headers, in: bucket)
             if let refusal, refusal.isFromOlderRelease { throw refusal }
         }
         let isOlder = !isNewEnough && !controls.hasLock
-        let destination = Destination(target, bucket: bucket, controls: controls, isOlder: isOlder, log: log)
+        let destination = Destination(target, bucket: bucket, controls: controls, isOlder: isOlder, journal: journal, log: log)
         if !isOlder, let refusal = await target.refusal(of: [Destination.timeHeader: ISODate.text(milliseconds: 0)], in: bucket)
         {
             destination.stopKeepingTimes(after: refusal)

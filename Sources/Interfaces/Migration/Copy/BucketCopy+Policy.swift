@@ -26,7 +26,9 @@ extension BucketCopy {
     /// during the copy what they cannot read before and after it. A policy that the bucket has here stays.
     /// - Parameter isInUse: if it has no policy, a client may have removed it.
     /// - Throws: if the bucket cannot be locked.
-    func preparePolicy(of bucket: String, dialect: PolicyDialect?, isInUse: Bool) async throws -> PendingPolicy? {
+    func preparePolicy(of bucket: String, dialect: PolicyDialect?, isInUse: Bool, _ journal: CopyJournal) async throws
+        -> PendingPolicy?
+    {
         let what = "\(bucket)?policy"
         var pending: PendingPolicy?
         var needsLock = false
@@ -45,9 +47,24 @@ extension BucketCopy {
             if let wanted, isLocked || present == nil && !isInUse {
                 pending = PendingPolicy(document: wanted.document)
                 needsLock = !isLocked && wanted.deniesUsers
-            } else if let wanted {
-                guard present.map({ PolicyText.meaning(of: $0.text) }) != PolicyText.meaning(of: wanted.document.text) else {
-                    return
+            } else if present.map({ PolicyText.meaning(of: $0.text) })
+                == wanted.map({ PolicyText.meaning(of: $0.document.text) })
+            {
+                return
+            } else if let present, !isLocked, !options.keepsExtra, try await journal.hasInstalled(policy: present) {
+                let isPublic = wanted == nil && PolicyText.isPublic(present)
+                guard options.overwrites, !isInUse else {
+                    throw MigrationError(
+                        (isPublic ? "the bucket is public here but not at the source" : "the source has changed or deleted it")
+                            + (isInUse ? ": change the policy here" : " (see --overwrite)"))
+                }
+                pending = wanted.map { PendingPolicy(document: $0.document) }
+                if wanted == nil { try await target.send(.init(method: .DELETE, bucket: bucket, query: ["policy": ""])) }
+            } else if wanted != nil {
+                if let present, !isInUse, !options.keepsExtra, PolicyText.isPublic(present) {
+                    throw MigrationError(
+                        "the bucket is public here under another policy than at the source: delete its policy here to get that one"
+                    )
                 }
                 log.remark(what, "it differs from the existing policy, which is kept")
             } else if isLocked {
@@ -55,7 +72,7 @@ extension BucketCopy {
             } else if let present, !isInUse, PolicyText.isPublic(present) {
                 throw MigrationError(
                     "the bucket is public here but not at the source: delete its policy here if it should be private")
-            } else if present != nil {
+            } else {
                 log.remark(what, "it exists only here and is kept")
             }
         }
@@ -67,13 +84,14 @@ extension BucketCopy {
     }
 
     /// If the server refuses the policy, a locked bucket stays locked.
-    func install(_ policy: PendingPolicy, in bucket: String) async {
+    func install(_ policy: PendingPolicy, in bucket: String, _ journal: CopyJournal) async {
         await log.attempt("\(bucket)?policy") {
             do { try await put(policy, in: bucket) } catch let error as MigrationError where !error.isTransient {
                 guard PolicyText.hasDeny(policy.document), try await isLocked(bucket) else { throw error }
                 throw MigrationError(
                     "\(error) (the bucket stays locked for all but the root user and this key until it has a policy)")
             }
+            await journal.note(policy: policy.document)
         }
     }
 
@@ -110,12 +128,6 @@ extension BucketCopy {
         guard dialect == .minio else { return (theirs, PolicyText.hasDeny(theirs)) }
         let translated = try MinIOPolicy(json: theirs).translated(forBucket: bucket)
         log.note(translated, of: "\(bucket)?policy")
-        if let document = translated.document, PolicyText.isPublic(Array(document.utf8)) {
-            log.remark(
-                "\(bucket)?policy",
-                "`mc anonymous set none` does not recognize the translated policy: make the bucket private by deleting its policy"
-            )
-        }
         return translated.document.map { (Array($0.utf8), false) }
     }
 

@@ -1,8 +1,9 @@
 import MetadataState
+import NIOHTTP1
 package import S3Requests
 import Synchronization
 
-/// Copies buckets from one S3 endpoint to ours. It keeps no state: what is missing follows from the listings of the two.
+/// Copies buckets from one S3 endpoint to ours. What is missing follows from the listings of the two.
 package final class BucketCopy: Sendable {
     package struct Options: Sendable {
         package var parallelCount = 8
@@ -11,10 +12,14 @@ package final class BucketCopy: Sendable {
         package var unlisted: UnlistedKeys?
         /// Where a key is another one here, the source's versions are put over it.
         package var overwrites = false
+        /// What the source lacks is neither removed nor a failure.
+        package var keepsExtra = false
         /// What is here already is compared by its bytes, not by its ETag.
         package var comparesBytes = false
         /// Nil: the source's answers tell.
         package var policyDialect: PolicyDialect?
+        /// Tells this source's copies from those of another one.
+        package var sourceName = ""
 
         package init() {}
     }
@@ -41,23 +46,48 @@ package final class BucketCopy: Sendable {
     /// - Parameter names: empty: all.
     /// - Throws: `MigrationError` if a server is gone or does not list buckets. All else is in the report.
     package func run(buckets names: [String]) async throws {
-        let existing = try await target.buckets()
-        // Twice, so that one short answer leaves no bucket behind.
-        let buckets = names.isEmpty ? try await Set(source.buckets() + source.buckets()).sorted() : names
+        let existing = try await target.buckets().keys.sorted()
+        let dates: [String: String]
+        if names.isEmpty {
+            // Twice, so that one short answer leaves no bucket behind.
+            dates = try await source.buckets().merging(source.buckets()) { $1 }
+        } else {
+            // The key need not be allowed to list buckets.
+            dates = (try? await source.buckets()) ?? [:]
+        }
+        let buckets = names.isEmpty ? dates.keys.filter { !JournalBuckets.isOne($0) }.sorted() : names
+        let journals = JournalBuckets(among: existing, at: target, source: options.sourceName)
         if options.copiesObjects { await lookForUnlistedKeys(in: buckets) }
         for bucket in buckets {
+            let journal = CopyJournal(in: journals, bucket: bucket, created: dates[bucket] ?? "", log: log)
             do {
-                try await copy(bucket, existing: existing)
+                try await copy(bucket, existing: existing, journal)
+                await journal.flush()
                 log.count { $0.buckets += 1 }
-            } catch let error where (error as? MigrationError)?.isTransient != true { log.fail(bucket, "\(error)") }
+            } catch {
+                await journal.flush()
+                guard (error as? MigrationError)?.isTransient != true else { throw error }
+                log.fail(bucket, "\(error)")
+            }
+        }
+        if names.isEmpty { await reportExtraBuckets(existing.filter { dates[$0] == nil }, journals) }
+    }
+
+    /// Declares that a bucket needs its read-through source no more, so that nodes without that source serve it.
+    package static func endReadThrough(of bucket: String, at target: S3Client) async throws {
+        do {
+            try await target.send(.init(method: .PUT, bucket: bucket, query: ["endReadThrough": ""]))
+        } catch let error as MigrationError where error.status == 501 {
+            // A node of an earlier release, whose cluster marks no bucket.
         }
     }
 
-    private func copy(_ bucket: String, existing: [String]) async throws {
+    private func copy(_ bucket: String, existing: [String], _ journal: CopyJournal) async throws {
         let notes = KeyNote.bucketPrefix(for: bucket)
         guard !existing.contains(where: { $0.hasPrefix(notes) }) else {
             throw MigrationError(
                 "it was a read-through bucket, but is not one on this node: a copy would bring back objects that clients deleted"
+                    + " (if it is unfinished, restore the node's read_through section or see --end-read-through)"
             )
         }
         let isNew = !existing.contains(bucket)
@@ -65,16 +95,22 @@ package final class BucketCopy: Sendable {
         let isReadThrough = try await retrying { try await self.isReadThrough(bucket) }
         await copySettings(of: bucket, isInUse: isReadThrough && !isNew)
         let controls = try await prepareControls(of: bucket, isInUse: isReadThrough && !isNew)
-        let policy = try await preparePolicy(of: bucket, dialect: options.policyDialect, isInUse: isReadThrough && !isNew)
+        let policy = try await preparePolicy(
+            of: bucket, dialect: options.policyDialect, isInUse: isReadThrough && !isNew, journal)
         let failedCount = log.report.failed
         if options.copiesObjects {
-            try await copyObjects(of: bucket, controls.current, isVersioned: isVersioned, isReadThrough: isReadThrough)
+            try await copyObjects(of: bucket, controls.current, journal, isVersioned: isVersioned, isReadThrough: isReadThrough)
+            if isReadThrough, log.report.failed == failedCount {
+                await log.attempt(bucket) { try await Self.endReadThrough(of: bucket, at: target) }
+            }
         }
         await install(controls, in: bucket, isComplete: log.report.failed == failedCount)
-        if let policy { await install(policy, in: bucket) }
+        if let policy { await install(policy, in: bucket, journal) }
     }
 
-    private func copyObjects(of bucket: String, _ controls: Destination.Controls, isVersioned: Bool, isReadThrough: Bool)
+    private func copyObjects(
+        of bucket: String, _ controls: Destination.Controls, _ journal: CopyJournal, isVersioned: Bool, isReadThrough: Bool
+    )
         async throws
     {
         var theirs = SourceListing(source, bucket: bucket, withVersions: isVersioned)
@@ -93,26 +129,32 @@ package final class BucketCopy: Sendable {
             try await takeUnlisted(after: theirs, in: bucket) { [self] in try await settle($0, in: bucket) }
             return try await confirm(theirs, of: bucket, isReadThrough: true)
         }
-        let destination = try await destination(bucket, controls)
+        let destination = try await destination(bucket, controls, journal)
         let clock = options.overwrites ? await SourceClock.measure(source, against: target, bucket: bucket) : SourceClock()
         var ours = SourceListing(target, bucket: bucket, withVersions: true)
-        var (surplusCount, surplus) = (0, Set<ObjectKey>())
+        var surplus = Set<ObjectKey>()
+        // An overloaded MinIO lists nothing, and `confirm` then fails the run.
+        let isStarved = try await theirs.nextKey() == nil && keyCounts.withLock { $0[bucket] ?? 0 } > 0
+        let leftovers = Leftovers(run: self, destination: destination, isVersioned: isVersioned, trustsSource: !isStarved)
         try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion])? in
-            let history = try await theirs.nextHistory()
-            while let key = try await ours.nextKey(), history.map({ key < $0[0].key }) ?? true {
-                _ = try await ours.nextHistory()
+            let next = try await theirs.nextKey()
+            while let key = try await ours.nextKey(), next.map({ key < $0 }) ?? true {
+                let listed = try await ours.nextHistory() ?? []
                 if options.unlisted?[bucket].contains(key) == true { continue }
-                surplusCount += 1
                 if surplus.count < Self.sampleCount { surplus.insert(key) }
+                return ([], listed)
             }
-            guard let history else { return nil }
+            guard let history = try await theirs.nextHistory() else { return nil }
             return (history, try await ours.nextKey() == history[0].key ? try await ours.nextHistory() ?? [] : [])
         } work: { [self] history, listed in
+            let key = (history.first ?? listed[0]).key
             // An attempt that has failed may have had an effect. And a source may list its keys in another order than we do.
             var known = listed.isEmpty ? nil : listed
-            try await attempt(history[0].key, in: bucket) {
-                let present =
-                    if let known = known.take() { known } else { try await target.history(of: history[0].key, in: bucket) }
+            try await attempt(key, in: bucket) {
+                var present = if let known = known.take() { known } else { try await target.history(of: key, in: bucket) }
+                let hasRemoved = try await leftovers.sweep(present, against: history)
+                if history.isEmpty { return }
+                if hasRemoved { present = try await target.history(of: key, in: bucket) }
                 try await KeyCopy(
                     run: self, destination: destination, clock: clock, history: history,
                     present: isVersioned ? present : present.suffix(1),
@@ -129,7 +171,6 @@ package final class BucketCopy: Sendable {
             ).perform()
         }
         try await confirm(theirs, of: bucket, surplus: surplus)
-        if surplusCount > 0 { log.remark(bucket, "keys that exist only here and are kept: \(surplusCount)") }
     }
 
     func attempt(_ key: ObjectKey, in bucket: String, _ body: () async throws -> Void) async throws {

@@ -27,12 +27,16 @@ final class Destination: Sendable {
     let controls: Controls
     /// The cluster can neither encrypt nor keep a time.
     let isOlder: Bool
+    let journal: CopyJournal
     private let log: MigrationLog
     private let state = Mutex((keepsTimes: true, remarks: Set<String>(), knownKeys: Set<String>()))
 
-    init(_ client: S3Client, bucket: String, controls: Controls, isOlder: Bool, log: MigrationLog) {
+    init(_ client: S3Client, bucket: String, controls: Controls, isOlder: Bool, journal: CopyJournal, log: MigrationLog) {
+        self.journal = journal
         (self.client, self.bucket, self.controls, self.isOlder, self.log) = (client, bucket, controls, isOlder, log)
     }
+
+    var keepsTimes: Bool { !isOlder && state.withLock { $0.keepsTimes } }
 
     func remark(_ text: String) {
         if state.withLock({ $0.remarks.insert(text).inserted }) { log.remark(bucket, text) }

@@ -12,6 +12,8 @@ actor EndpointTarget: CopyTarget {
     private let key: ObjectKey
     /// The ETag of the object; nil: there is none.
     private var newest: String?
+    /// The answer to the last write that has added a version.
+    private(set) var lastAnswer = HTTPHeaders()
 
     init(_ destination: Destination, key: ObjectKey, newest: SourceVersion?) {
         self.destination = destination
@@ -24,7 +26,8 @@ actor EndpointTarget: CopyTarget {
     private var condition: [String: String?] { newest == nil ? ["if-none-match": "*"] : ["if-match": newest] }
 
     func putDeleteMarker() async throws {
-        try await client.send(.init(method: .DELETE, bucket: bucket, key: key, headers: ["if-match": newest]))
+        lastAnswer = try await client.send(.init(method: .DELETE, bucket: bucket, key: key, headers: ["if-match": newest]))
+            .headers
         newest = nil
     }
 
@@ -40,7 +43,7 @@ actor EndpointTarget: CopyTarget {
             .headers
         // Otherwise the server has compared.
         if bytes.checks.md5 == nil, bytes.checks.checksum == nil { try await check(answer, against: bytes) }
-        newest = answer.first(name: "etag")
+        (newest, lastAnswer) = (answer.first(name: "etag"), answer)
         await removePlaceholder(of: object, answer)
     }
 
@@ -80,7 +83,7 @@ actor EndpointTarget: CopyTarget {
         guard let etag = (try? XMLReader.read(body))?.value("ETag") else {
             throw MigrationError("the response is not a valid CompleteMultipartUploadResult", kind: .unreachable)
         }
-        newest = etag
+        (newest, lastAnswer) = (etag, answer)
         await removePlaceholder(of: object, answer)
     }
 

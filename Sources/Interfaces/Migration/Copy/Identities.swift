@@ -113,8 +113,12 @@ package struct Identities: Equatable, Sendable {
         return text.hasPrefix("{") ? text : try S3Target.percentDecoded(Array(text.utf8)[...]).text
     }
 
+    /// Gives a client of the destination that signs with this access key and secret.
+    package typealias Signing = @Sendable (String, String) async throws -> S3Client
+
     /// Adds what is missing. Whoever would lack a policy or a group is left out, since that may deny something.
-    package func copy(to client: S3Client, log: MigrationLog) async throws {
+    /// - Parameter keepsExtra: a user of an earlier run whom the source lacks is no failure.
+    package func copy(to client: S3Client, keepsExtra: Bool, signing: Signing, log: MigrationLog) async throws {
         var renamed = self
         if let prefix = prefixOfHidingPolicies {
             let readyMade = try await client.iam("ListPolicies", ["Scope": "AWS"]).members("Policies")
@@ -128,7 +132,7 @@ package struct Identities: Equatable, Sendable {
                 log.remark("policy \(name)", "a ready-made policy has that name, so it is called \(new) here")
             }
         }
-        try await renamed.add(to: client, log: log)
+        try await renamed.add(to: client, keepsExtra: keepsExtra, signing: signing, log: log)
     }
 
     private mutating func rename(policy name: String, to new: String) {
@@ -142,7 +146,7 @@ package struct Identities: Equatable, Sendable {
         (users, groups) = (users.mapValues(renaming), groups.mapValues(renaming))
     }
 
-    private func add(to client: S3Client, log: MigrationLog) async throws {
+    private func add(to client: S3Client, keepsExtra: Bool, signing: Signing, log: MigrationLog) async throws {
         let here = try await Identities(at: client)
         var arns: [String: String] = [:]
         for (name, document) in policies.sorted(by: { $0.key < $1.key }) {
@@ -171,30 +175,38 @@ package struct Identities: Equatable, Sendable {
         for (name, user) in users.sorted(by: { $0.key < $1.key }) {
             await log.attempt("user \(name)") {
                 guard here.users[name]?.isMigrated != false else { throw Self.nameTaken }
+                let keys =
+                    here.users[name] == nil
+                    ? [] : try await client.iam("ListAccessKeys", ["UserName": name]).members("AccessKeyMetadata")
+                let present = Set(keys.compactMap { $0.value("AccessKeyId") })
+                func disable(_ key: Key) async throws {
+                    try await client.iam("UpdateAccessKey", ["UserName": name, "AccessKeyId": key.id, "Status": "Inactive"])
+                }
+                // First, so that no other failure leaves them in force.
+                for key in user.keys where !key.isActive && present.contains(key.id) { try await disable(key) }
                 if let group = user.groups.subtracting(takenGroups).min() {
                     throw MigrationError("its group \(group) was not copied")
                 }
                 try await Self.make("User", name, user, over: here.users[name], arns: arns, client)
                 for group in user.groups { try await client.iam("AddUserToGroup", ["UserName": name, "GroupName": group]) }
                 // Last, when all that restricts the user is there.
-                let keys = try await client.iam("ListAccessKeys", ["UserName": name]).members("AccessKeyMetadata")
                 for key in user.keys {
                     await log.attempt("key \(key.id)") {
-                        if !keys.contains(where: { $0.value("AccessKeyId") == key.id }) {
+                        if present.contains(key.id) {
+                            if key.isActive { try await Self.compareSecret(of: key, signing) }
+                        } else {
                             try await client.iam(
                                 "CreateAccessKey",
                                 [
                                     "UserName": name, "AccessKeyId": key.id, "SecretAccessKey": key.secret,
                                     "ExpirationDate": key.expiration,
                                 ])
+                            if !key.isActive { try await disable(key) }
                         }
-                        if key.isActive { return }
-                        try await client.iam(
-                            "UpdateAccessKey", ["UserName": name, "AccessKeyId": key.id, "Status": "Inactive"])
                     }
                 }
                 // IAM's API gives no keys, so those here were made by hand.
-                let surplus = Set(keys.compactMap { $0.value("AccessKeyId") }).subtracting(user.keys.map(\.id))
+                let surplus = present.subtracting(user.keys.map(\.id))
                 guard here.users[name]?.isPart(of: user) != false, user.keys.isEmpty || surplus.isEmpty else {
                     let ours = here.users[name] ?? user
                     let names =
@@ -209,7 +221,30 @@ package struct Identities: Equatable, Sendable {
             }
         }
         for name in here.users.filter(\.value.isMigrated).keys.sorted() where users[name] == nil {
-            log.remark("user \(name)", "an earlier run created it, but the source does not have it: it is kept, with its keys")
+            let text = "an earlier run created it, but the source does not have it"
+            if keepsExtra {
+                log.remark("user \(name)", "\(text): it is kept, with its keys")
+            } else {
+                log.fail("user \(name)", "\(text), and its keys still work: delete it here, or see --keep-extra")
+            }
+        }
+        guard here.users.values.contains(where: \.isMigrated) else { return }
+        // Nothing tells who made them. They grant nothing but to users, and those of the source were compared above.
+        let extra =
+            here.groups.keys.filter { groups[$0] == nil }.map { "group \($0)" }
+            + here.policies.keys.filter { policies[$0] == nil }.map { "policy \($0)" }
+        for name in extra.sorted() { log.remark(name, "it exists only here and is kept") }
+    }
+
+    /// No request reveals a secret, so the source's is tried.
+    private static func compareSecret(of key: Key, _ signing: Signing) async throws {
+        let request = S3Client.Request(
+            method: .POST, headers: ["content-type": "application/x-www-form-urlencoded"],
+            body: Array("Action=GetCallerIdentity&Version=2011-06-15".utf8), service: "sts")
+        do { try await signing(key.id, key.secret).send(request) } catch let error as MigrationError where !error.isTransient {
+            guard error.code == "SignatureDoesNotMatch" else { return }
+            throw MigrationError(
+                "it has another secret here than at the source: delete the key here, and run the command again")
         }
     }
 

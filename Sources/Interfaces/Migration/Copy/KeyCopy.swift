@@ -82,6 +82,7 @@ struct KeyCopy {
                 if !match.keepsTimes { object.keptMilliseconds = nil }
                 if try await !copy(object, to: target) { log.count { $0.unchecked += 1 } }
             }
+            await destination.journal.note(copyOf: version, answer: await target.lastAnswer)
             log.count { $0.copied += 1 }
         }
         for version in match.missing {

@@ -18,6 +18,8 @@ package struct MigrationReport: Sendable, Encodable {
     package var present = 0
     /// Versions and delete markers that lifecycle rules have removed here, or would remove at once.
     package var expired = 0
+    /// Versions and delete markers that an earlier run copied, and that the source has deleted since.
+    package var removed = 0
     /// Keys of buckets that are read through, for which the server needs the source no more.
     package var settled = 0
     /// That went through this program.

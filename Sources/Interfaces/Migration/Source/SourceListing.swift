@@ -87,13 +87,14 @@ extension S3Client {
     private static var bucketPageCountMax: Int { 10_000 }
 
     /// Always asks for pages: AWS refuses any other request of an account that may have more than 10,000 buckets.
-    func buckets() async throws -> [String] {
-        var (names, tokens) = (Set<String>(), Set<String>())
+    /// - Returns: each bucket with the date of its creation.
+    func buckets() async throws -> [String: String] {
+        var (dates, tokens) = ([String: String](), Set<String>())
         var request = Request(query: ["max-buckets": "1000"])
         while true {
             let page = try SourceBucketPage(try await document("ListAllMyBucketsResult", request))
-            names.formUnion(page.names)
-            guard let token = page.continuationToken else { return names.sorted() }
+            dates.merge(zip(page.names, page.creationDates)) { $1 }
+            guard let token = page.continuationToken else { return dates }
             guard tokens.insert(token).inserted, tokens.count < Self.bucketPageCountMax else {
                 throw MigrationError("the list of buckets does not end")
             }

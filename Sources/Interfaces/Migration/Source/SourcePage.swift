@@ -88,6 +88,8 @@ package struct SourcePage: Sendable {
 /// A page of ListBuckets.
 package struct SourceBucketPage: Sendable {
     package let names: [String]
+    /// In the order of `names`, as the server has written them.
+    let creationDates: [String]
     /// Nil: this is the last page.
     package let continuationToken: String?
 
@@ -96,6 +98,7 @@ package struct SourceBucketPage: Sendable {
             guard let name = $0.value("Name"), !name.isEmpty else { throw MigrationError("a listed bucket has no name") }
             return name
         }
+        creationDates = (document.child("Buckets")?.children ?? []).map { $0.value("CreationDate") ?? "" }
         continuationToken = document.value("ContinuationToken").flatMap { $0.isEmpty ? nil : $0 }
         guard continuationToken != nil || document.value("IsTruncated") != "true" else {
             throw MigrationError("the truncated list of buckets has no continuation token")

@@ -15,15 +15,16 @@ struct Migrate: AsyncParsableCommand {
             RUSTFS_SESSION_TOKEN. Append _FILE to a name to read the value from a file, which you can replace during the run.
 
             The source is never modified. You can stop the command at any time; the next run copies what is missing. The exit \
-            code is 1 if something was not copied, and 3 if everything was copied but a policy grants fewer rights than in \
-            MinIO. docs/operations/migrate.md describes the steps.
+            code is 1 if something was not copied or is still here although the source has deleted it, and 3 if everything was \
+            copied but a policy grants fewer rights than in MinIO. Runs record their copies in a bucket named rustfs-migrate-…, \
+            which you delete at the end. docs/operations/migrate.md describes the steps.
             """)
 
     /// Not 1, because running the command again does not change it.
     private static let rightsLost = ExitCode(3)
 
     @Option(help: ArgumentHelp("S3 endpoint of the source.", valueName: "url"))
-    var from: String
+    var from: String?
 
     @Option(help: ArgumentHelp("S3 endpoint of this service.", valueName: "url"))
     var to = "http://127.0.0.1:9000"
@@ -57,9 +58,22 @@ struct Migrate: AsyncParsableCommand {
 
     @Flag(
         help:
-            "For the final run: put the source's versions over objects that differ, and lift legal holds that it has lifted."
+            """
+            For the final run: put the source's versions over objects that differ, remove unchanged copies of what it has \
+            deleted, and lift legal holds that it has lifted.
+            """
     )
     var overwrite = false
+
+    @Flag(help: "Keep the objects, buckets and users that the source lacks, and do not fail because of them.")
+    var keepExtra = false
+
+    @Flag(
+        help: """
+            Copy nothing, and let nodes without the read_through section serve the buckets named by --bucket. Objects that \
+            are still only at the source are given up.
+            """)
+    var endReadThrough = false
 
     @Flag(help: "Compare existing objects by content, metadata and tags instead of by ETag.")
     var verify = false
@@ -89,6 +103,13 @@ struct Migrate: AsyncParsableCommand {
     var output = ConnectionOptions.Output.table
 
     func validate() throws {
+        if endReadThrough {
+            guard from == nil, !bucket.isEmpty else {
+                throw ValidationError("--end-read-through needs --bucket, and takes no --from.")
+            }
+        } else if from == nil {
+            throw ValidationError("Missing expected argument '--from <url>'")
+        }
         guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be between 1 and 64.") }
         guard minioIam == nil || fromIam == nil else { throw ValidationError("Specify --minio-iam or --from-iam, not both.") }
         if let fromPolicies, PolicyDialect(rawValue: fromPolicies) == nil {
@@ -109,6 +130,7 @@ struct Migrate: AsyncParsableCommand {
         let report = log.report
         switch output {
         case .json: Console.write(bytes: AdminJSON.encode(report))
+        case .table where endReadThrough: Console.write("Every node now serves \(bucket.joined(separator: ", ")).")
         case .table:
             Console.write(Self.summary(report))
             if report.unchecked > 0 {
@@ -121,6 +143,11 @@ struct Migrate: AsyncParsableCommand {
     }
 
     private func copy(_ log: MigrationLog) async throws {
+        guard let from else {
+            let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+            for name in bucket { try await BucketCopy.endReadThrough(of: name, at: target) }
+            return
+        }
         var policy = OutboundPolicy()
         if let proxy = fromProxy ?? ProcessInfo.processInfo.environment["RUSTFS_FROM_PROXY"] {
             do { policy.proxy = try ProxyURL(proxy) } catch { throw AdminFailure.usage("The source's proxy \(error).") }
@@ -133,23 +160,28 @@ struct Migrate: AsyncParsableCommand {
         do { unlistedKeys = try unlisted.map { try UnlistedKeys(file: $0) } } catch {
             throw AdminFailure.unreadableFile("\(error)")
         }
+        let signing: Identities.Signing = { [to, region, caCert] access, secret in
+            try await S3Client(
+                ServiceURL(s3Endpoint: to), region: region, accessKey: access, secretKey: secret, authorityFile: caCert)
+        }
         // First, because policies of buckets name them.
         if let minioIam {
             let identities: Identities
             do { identities = try Identities(minIOExport: minioIam, log: log) } catch {
                 throw AdminFailure.unreadableFile("\(error)")
             }
-            try await identities.copy(to: target, log: log)
+            try await identities.copy(to: target, keepsExtra: keepExtra, signing: signing, log: log)
         } else if let fromIam {
             // IAM has no regions, and is signed for this one.
             let iam = try await Self.client(
                 "--from-iam", fromIam, keys: "RUSTFS_FROM", region: "us-east-1", authority: fromCaCert, policy: policy)
-            try await Identities(at: iam, log: log).copy(to: target, log: log)
+            try await Identities(at: iam, log: log).copy(to: target, keepsExtra: keepExtra, signing: signing, log: log)
         }
         var options = BucketCopy.Options()
         options.unlisted = unlistedKeys
         (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
         (options.overwrites, options.comparesBytes) = (overwrite, verify)
+        (options.keepsExtra, options.sourceName) = (keepExtra, try ServiceURL(s3Endpoint: from).name)
         options.policyDialect = fromPolicies.flatMap { PolicyDialect(rawValue: $0) } ?? (minioIam == nil ? nil : .minio)
         try await BucketCopy(from: source, to: target, options: options, log: log).run(buckets: bucket)
     }
@@ -202,7 +234,8 @@ struct Migrate: AsyncParsableCommand {
     private static func summary(_ report: MigrationReport) -> String {
         let counts = [
             ("buckets", report.buckets), ("users", report.users), ("copied", report.copied), ("already here", report.present),
-            ("expired", report.expired), ("settled", report.settled), ("lost rights", report.lostRights.count),
+            ("expired", report.expired), ("removed", report.removed), ("settled", report.settled),
+            ("lost rights", report.lostRights.count),
         ]
         return counts.filter { $1 > 0 }.map { "\($0) \($1), " }.joined() + "not taken \(report.failed)"
             + (report.bytes > 0 ? ", \(Amount.bytes(report.bytes))" : "")
