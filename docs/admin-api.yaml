@@ -846,6 +846,7 @@ components:
         error: { type: string, description: "The reason for the failure. If id is present too, the file was written, but is incomplete." }
         repeatable: { type: boolean, description: A download broke off at a body that cannot be read. This node's next one leaves that out. }
         claim: { type: string, description: The claim that keeps the file's bodies in outside stores. Present once the file is complete. }
+        carries_master_key: { type: boolean, description: Whether the file has the generated master key. Absent if it needs none but those in the configuration. }
         bodies_omitted: { type: integer, minimum: 1, description: The number of large bodies omitted from a file written without data. }
         lost_count: { type: integer, minimum: 1, description: The number of objects that were left out because they cannot be read. Present once the file is written. }
         lost:

@@ -435,7 +435,7 @@ def test_the_command_says_what_a_file_lacks(own_cluster):
     fill(node)
     without, whole = write("without.snap", "--without-data"), write("whole.snap")
     assert "warning" in without.err and "(3 in all)" in without.err and "--without-data" in without.err
-    assert whole.err == "" and "master key" in whole.out and "master key" in without.out
+    assert whole.err == ""
     told = write("told.snap", "--without-data", "--output", "json")
     assert told.document["bodies_omitted"] == 3 and told.err == without.err
 

@@ -196,6 +196,7 @@ package final class BackupExporter: Sendable {
                 progress.state = .done(id: file.end.id)
                 progress.lost = file.lost
                 progress.shortfall = file.shortfall
+                progress.carriesMasterKey = file.header.carriesMasterKey
                 progress.claim = file.header.outside?.claim
             }
             if !file.lost.isEmpty {

@@ -78,6 +78,8 @@ package struct BackupHeader: Hashable, Sendable {
         fileByteCount = UInt64(encode().count + BackupFormat.endByteCount) + storeByteCount + bodyByteCount
     }
 
+    package var carriesMasterKey: Bool? { masterKey.map { !$0.isEmpty } }
+
     /// Bytes of the store's files.
     package var storeByteCount: UInt64 { files.reduce(0) { $0 + $1.byteCount } }
 

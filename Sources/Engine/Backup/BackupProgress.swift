@@ -58,6 +58,8 @@ package struct BackupProgress: Sendable {
     package var shortfall: String?
     /// The stream broke off at a body that cannot be read, and the next backup will leave that out.
     package var isRepeatable = false
+    /// As in `BackupReport`, once the backup is done.
+    package var carriesMasterKey: Bool?
     /// The file's claim on outside bodies, once the backup is done.
     package var claim: String?
 

@@ -112,7 +112,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         }
         lineage = header.outside.map { "\($0.lineage)" }
         claim = header.outside?.claim
-        carriesMasterKey = header.masterKey.map { !$0.isEmpty }
+        carriesMasterKey = header.carriesMasterKey
         storeFiles = header.files.count
         storeBytes = header.storeByteCount
         verified = isVerified

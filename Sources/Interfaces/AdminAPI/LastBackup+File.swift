@@ -7,7 +7,7 @@ extension LastBackup {
         let header = file.header
         let needsClaim = !header.isSelfContained && (header.outside?.stores ?? []).contains { $0.bodies.count > 0 }
         guard file.lost.isEmpty, header.hasBodies || header.figures.bodies == 0, !needsClaim || header.outside?.claim != nil,
-            header.masterKey != []
+            header.carriesMasterKey != false
         else { return nil }
         self.init(
             id: file.end.id, createdMilliseconds: header.created, index: header.index, byteCount: header.fileByteCount,

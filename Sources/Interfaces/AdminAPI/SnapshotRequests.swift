@@ -142,7 +142,7 @@ extension SnapshotExportDocument {
             path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
             bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
         if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
-        claim = progress.claim
+        (claim, carriesMasterKey) = (progress.claim, progress.carriesMasterKey)
         if progress.isRepeatable { repeatable = true }
         if !progress.lost.isEmpty { lostCount = progress.lost.count }
     }

@@ -53,6 +53,8 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
     package var id: String?
     /// Keeps the file's bodies in outside stores. Nil until the file is whole, and if it has none there.
     package var claim: String?
+    /// Whether the file has the generated master key. Nil if it needs none but those in the configuration.
+    package var carriesMasterKey: Bool?
     /// Why it failed. With an `id`, the file exists, but is incomplete.
     package var error: String?
     /// True if a download broke off at a body that cannot be read. The next one leaves that out.

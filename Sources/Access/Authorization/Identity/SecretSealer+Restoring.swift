@@ -25,7 +25,7 @@ extension SecretSealer {
     }
 
     /// For a saved state whose sealing key this sealer does not open. The record of the running state can take its place if it holds
-    /// the same key, and any or none can if the state has no access keys.
+    /// the same key. A state without access keys makes a new one when it needs it.
     ///
     /// - Returns: nil if users would be locked out.
     package func replacingKey(in saved: AccessRecords, byThatOf running: AccessRecords?) -> [AccessChange]? {
@@ -37,6 +37,6 @@ extension SecretSealer {
             return Self.open(sealed, with: current, boundTo: id) != nil
         }
         guard ids.isEmpty || isSame, let old = saved[Self.recordKey] else { return nil }
-        return [Self.retiring(old), AccessChange(key: Self.recordKey, value: running?[Self.recordKey])]
+        return [Self.retiring(old), AccessChange(key: Self.recordKey, value: isSame ? running?[Self.recordKey] : nil)]
     }
 }

@@ -95,7 +95,7 @@ export async function snapshots(_, signal) {
     field("Type “restore”", "word", {required: true, pattern: "restore"}),
   ], "Restore", () => admin("POST", "/metadata/restores", {path})), {isDangerous: true});
   return [head("Snapshots"), follow(signal, draw), h(
-    "div.columns", card("Create", null, h("p.quiet", "A snapshot is a full backup. Copy it to another machine. Also keep the master key or the cluster's secret, which is needed to decrypt users' keys."), create, written),
+    "div.columns", card("Create", null, h("p.quiet", "A snapshot is a full backup. Copy it to another machine. Also keep the configuration and its secrets, which a restore needs."), create, written),
     card("Restore", null, node.cluster ? [h("p.quiet", "A restore replaces the state of the whole cluster."), restore, restored]
       : [h("p", "To restore a single node, stop it and restore into an empty directory:"), code("rustfs-metadata restore --help")]))];
 }
@@ -103,6 +103,8 @@ export async function snapshots(_, signal) {
 function progress(work, doneWord) {
   if (work?.state === "failed") return note("bad", `Failed: ${work.path}`, h("p", work.error));
   if (work?.state === "done") return note("good", `${doneWord}: ${work.path}`, work.index && h("p", bytes(work.bytes_done)),
+    work.carries_master_key === false && h("p", "The file lacks the master key, so it does not count as a good backup. Keep a copy of master.key."),
+    work.locked_keys && h("p", `Access keys that do not work without their master key: ${work.locked_keys}`),
     work.bodies_rescued && h("p", `Bodies taken from another place: ${work.bodies_rescued}`),
     work.loss_claim && h("p", `Claim that keeps the lost bodies if they come back: ${work.loss_claim}`),
     work.lost_count && h("p", `Objects without a body or a key: ${work.lost_count}`),

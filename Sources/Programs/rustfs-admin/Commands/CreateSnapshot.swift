@@ -11,8 +11,7 @@ struct CreateSnapshot: AdminCommand {
         discussion: """
             With --to, this program downloads the snapshot, which always needs the admin token or a client certificate. With \
             --path, the server of the first --endpoint writes it on its own machine. With neither, that server writes it to \
-            its data directory. The file gets its final name only when it is whole and checked, and never replaces another. \
-            It does not contain the master key.
+            its data directory. The file gets its final name only when it is whole and checked, and never replaces another.
 
             The snapshot includes every write that was acknowledged before the command. A cluster without a leader cannot \
             guarantee that and rejects the request. With --consistency eventual, the node writes its local state, which may \
@@ -116,7 +115,7 @@ struct CreateSnapshot: AdminCommand {
         var export = SnapshotExportDocument(
             path: "\(location)", withData: hasData, state: .done, index: header.index, bytesDone: header.fileByteCount,
             bytesTotal: header.fileByteCount, id: file.end.id, error: nil)
-        export.claim = header.outside?.claim
+        (export.claim, export.carriesMasterKey) = (header.outside?.claim, header.carriesMasterKey)
         if !hasData, header.figures.bodies > 0 { export.bodiesOmitted = header.figures.bodies }
         // A node of release 1.0 does not mark an incomplete download.
         let progress = download.isIncomplete || surveys ? await download.progress() : nil
@@ -228,11 +227,13 @@ struct CreateSnapshot: AdminCommand {
         if to == "-", export.error == nil {
             Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.")
         }
-        Console.write("The master key is not in the file. Keep a copy of it elsewhere: users' keys do not work without it.")
-        Console.write("Encrypted objects cannot be read without their keys either: the master key, the keyring or Vault.")
+        if export.carriesMasterKey == true { Console.write("Keys: \(BackupReport.masterKeyNotice(isCarried: true)).") }
     }
 
     private func warn(about export: SnapshotExportDocument) {
+        if export.carriesMasterKey == false {
+            Console.warn("rustfs-admin: warning: \(BackupReport.masterKeyNotice(isCarried: false)).")
+        }
         if let count = export.bodiesOmitted {
             let objects = export.claim == nil && !withoutClaim ? "all objects" : "the local objects"
             Console.warn(
