@@ -42,6 +42,9 @@ package struct IdentityMerger: AccessMerger {
             let account = AccessOwner(key).name
             revocations.append(Revocation("account", account: account, name: account, .kept))
         }
+        changes += BootstrapRestore.changes(running: running, restored: saved).map {
+            AccessChange(key: $0.key, value: $0.value)
+        }
         return (changes, revocations)
     }
 }
