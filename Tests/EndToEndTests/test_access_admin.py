@@ -285,24 +285,23 @@ def test_a_server_begins_with_what_its_configuration_names(workspace, tmp_path):
         app.put_object(Bucket="photos", Key="public/k", Body=b"body")
         assert root.get_bucket_versioning(Bucket="photos")["Status"] == "Enabled"
         assert root.get_bucket_policy_status(Bucket="photos")["PolicyStatus"]["IsPublic"]
-        assert "cannot create a resource" in server.log_tail() and "user=lost" in server.log_tail()
+        assert "cannot apply an item" in server.log_tail() and "user=lost" in server.log_tail()
         assert SECRET not in server.log_tail(1000)
 
-        # What people change stays, whatever the file says; what the service has refused goes on where it was.
+        # What people change stays, also when another setting is edited. What the service has refused is tried again.
         root.delete_bucket_policy(Bucket="photos")
         admin("group", "remove-user", "programs", "app")
-        # Nobody can have it made anew: what was begun is noted where no API writes.
-        api(server, "iam").create_group(GroupName="user=app", Path="/bootstrap/")
         file.write_text(file.read_text().replace("unknown", "readonly").replace(SECRET, "another-secret"))
         assert server.stop() == 0
         server.lines.clear()
         server.start()
         wait_for(lambda: "user=lost" in server.log_tail(), what="the other user")
-        app = make_client(server, ("app-key", SECRET))
-        assert denied(lambda: app.get_object(Bucket="photos", Key="public/k"))
+        assert error_of(make_client(server, ("app-key", SECRET)).list_buckets)[1] == "SignatureDoesNotMatch"
+        app = make_client(server, ("app-key", "another-secret"))
+        assert error_of(lambda: app.get_object(Bucket="photos", Key="public/k"))[1] == "AccessDenied"
         assert error_of(lambda: make_client(server).get_bucket_policy(Bucket="photos"))[1] == "NoSuchBucketPolicy"
         assert "readonly" in admin("user", "info", "lost") and "lost-key" in admin("user", "info", "lost")
-        assert not [line for _, line in server.lines if ("bucket=" in line or "user=app" in line) and "was slow" not in line]
+        assert not [line for _, line in server.lines if "bucket=" in line and "was slow" not in line]
     finally:
         server.kill()
 
@@ -313,7 +312,7 @@ def test_a_declared_bucket_that_somebody_else_created_is_left_alone(own_server, 
     file.write_text(public.replace('"Principal": "*"', '"Principal": {"AWS": "arn:aws:iam::111122223333:user/nobody"}'))
     own_server.environment = {"RUSTFS_BOOTSTRAP_FILE": str(file)}
     server = own_server.start()
-    wait_for(lambda: "cannot create a resource" in server.log_tail(), what="the refusal")
+    wait_for(lambda: "cannot apply an item" in server.log_tail(), what="the refusal")
     make_client(server).create_bucket(Bucket="photos")
     assert server.stop() == 0
     file.write_text(public + "  - name: last\n")

@@ -249,7 +249,8 @@ def test_bootstrap_is_an_actor_and_each_of_its_writes_is_audited(node):
     assert {
         ("CreateUser", "UserName=app", "done"),
         ("CreateAccessKey", "UserName=app AccessKeyId=app-key", "done"),
-        ("AttachUserPolicy", "UserName=half PolicyArn=arn:aws:iam::aws:policy/readonly", "done"),
+        ("AttachUserPolicy", "UserName=app PolicyArn=arn:aws:iam::aws:policy/readonly", "done"),
+        ("AttachUserPolicy", "UserName=half PolicyArn=arn:aws:iam::aws:policy/unknown", "NoSuchEntity"),
         ("AddUserToGroup", "UserName=other GroupName=nowhere", "NoSuchEntity"),
         ("CreateBucket", "Bucket=declared", "done"),
     } <= set(written())
@@ -263,7 +264,7 @@ def test_the_doctor_names_the_rejected_bootstrap_items(node):
 
     wait_for(findings, what="the finding")
     (message,) = findings()
-    assert re.search("cannot create user=half: .*unknown.*; user=other: .*nowhere", message)
+    assert re.search("cannot apply user=half: .*unknown.*; user=other: .*nowhere", message)
 
 
 def test_offline_commands_are_audited(own_server, tmp_path):

@@ -278,8 +278,7 @@ def test_what_an_older_member_would_misread_waits_for_the_upgrade(own_cluster):
     for call in calls:
         status, _, response = error_of(call)
         assert status == 503 and "once all nodes are upgraded: the policy uses the " in response["Error"]["Message"]
-    # What follows in the configuration may rely on that policy, so it waits too.
-    wait_until(lambda: "s3:signatureAge" in node.log_path.read_text(), 60, node.log)
+    wait_until(lambda: "Bootstrap waits until all nodes are upgraded" in node.log_path.read_text(), 60, node.log)
     assert [each["Name"] for each in s3.list_buckets()["Buckets"]] == ["first"]
     assert older.stop() == 0
     older.environment = {}
