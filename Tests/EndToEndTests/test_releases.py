@@ -1,33 +1,42 @@
 """Data directories and backup files of earlier releases open whole. `releases` has them, and tells how they are made."""
 
+import contextlib
 import functools
 import json
 import subprocess
+import time
 
 import pytest
-from releases import ARCHIVES, KINDS, Archived, has_controls
+from releases import ARCHIVES, KINDS, Archived, backlog, has_controls, has_differentials
 from releases.contents import changes, describe
-from releases.controls import admin, describe_controls, describe_sites, page, put
+from releases.controls import admin, describe_controls, describe_sites, identified_write, page, put
 from support import backups
 from support.admin import rustfs_admin
 from support.clients import error_of, make_client
+from support.clock import Clock, build_library
 from support.cluster import wait_until
-from support.rpc import Store
+from support.rpc import Store, failure
 
-RELEASES = ["9f87a51", "bac53a4", "eacc0c1e"]
+RELEASES = ["9f87a51", "bac53a4", "eacc0c1e", "9b9d3d0a"]
+RECENT = [(release, kind) for release in RELEASES if has_differentials(release) for kind in KINDS]
+
+
+def unpack(archive, directory):
+    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "-C", directory], check=True)
+    return json.loads((directory / "contents.json").read_text())
 
 
 @pytest.fixture(params=[(release, kind) for release in RELEASES for kind in KINDS], ids="-".join)
 def archive(request, tmp_path):
     """The nodes on the unpacked archive, not started, and what the release said about its data."""
     release, kind = request.param
-    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", ARCHIVES / f"{release}-{kind}.tar.xz", "-C", tmp_path], check=True)
+    recorded = unpack(ARCHIVES / f"{release}-{kind}.tar.xz", tmp_path)
     outside = request.getfixturevalue("outside") if has_controls(release) else None
     for path in tmp_path.glob("store/**/*"):
         if path.is_file():
             outside.put(str(path.relative_to(tmp_path / "store")), path.read_bytes())
     cluster = Archived(tmp_path, release, kind, outside)
-    yield cluster, json.loads((tmp_path / "contents.json").read_text())
+    yield cluster, recorded
     cluster.close()
 
 
@@ -45,8 +54,8 @@ def assert_kept(recorded, found, place="contents"):
         assert found == recorded, place
 
 
-def assert_allowance_works(node):
-    """The archived quota knew no allowance."""
+def assert_allowance_works(node, recorded):
+    """A quota from before there were allowances gets one for what it holds."""
     def quota():
         return page(node, "/quotas")["quotas"][0]
 
@@ -54,7 +63,7 @@ def assert_allowance_works(node):
     found, s3 = quota(), make_client(node)
     used = found["used_metadata_bytes"]
     assert 32 << 10 < used < 64 << 10 and "max_metadata_bytes" not in found
-    assert found["allowance_bytes"] == (8 << 20) + 2 * found["max_bytes"] + 2 * used
+    assert found["allowance_bytes"] == recorded.get("allowance_bytes", (8 << 20) + 2 * found["max_bytes"] + 2 * used)
     admin(node, "quota", "set", "--bucket", "far", "--metadata", str(used + 1))
     put(s3, "far", "fills", 1)
     assert error_of(lambda: put(s3, "far", "beyond", 1))[1] == "QuotaExceeded"
@@ -69,7 +78,7 @@ def assert_controls_work(cluster, recorded):
     node = cluster.nodes[0]
     s3 = make_client(node)
     assert_kept(recorded["controls"], describe_controls(node), "controls")
-    assert_allowance_works(node)
+    assert_allowance_works(node, recorded["controls"]["quotas"]["quotas"][0])
     for version in s3.list_object_versions(Bucket="locked")["Versions"]:
         assert error_of(functools.partial(s3.delete_object, Bucket="locked", Key=version["Key"], VersionId=version["VersionId"]))[0] == 403
     Store(node.grpc_address).RevokeLease(lease=recorded["controls"]["leases"][0]["id"])
@@ -123,22 +132,61 @@ def test_a_data_directory_opens_whole_and_takes_writes(archive):
         assert verified.code == 0, verified
 
 
-def test_a_backup_is_restored_whole(archive):
-    cluster, recorded = archive
-    node, path = cluster.nodes[0], cluster.directory / "backup.snap"
+def restore(cluster, name, *options):
+    """Leaves one node, which runs on the restored backup."""
+    node, path = cluster.nodes[0], cluster.directory / name
     old, node.data = node.data, cluster.directory / "restored"
-    backups.inspect(path)
+    backups.inspect(path, *options)
     del cluster.nodes[1:]
     cluster.write_configuration(node, engine=cluster.engine)
-    done = backups.restore(path, node.data, *(["--config", node.configuration_path] if cluster.outside else []))
-    assert done.returncode == 0, done.stderr
     # The keys of users need the master key of their time: a single node's file, or the secret of the cluster.
     if (old / "master.key").exists():
-        (old / "master.key").rename(node.data / "master.key")
+        options += ("--key-file", old / "master.key")
+    done = backups.restore(path, node.data, "--config", node.configuration_path, *options)
+    assert done.returncode == 0, done.stderr
     cluster.start_nodes()
+    return node
+
+
+def test_a_backup_is_restored_whole(archive):
+    cluster, recorded = archive
+    node = restore(cluster, "backup.snap")
     assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
     finish_upload(node)
     assert_controls_work(cluster, recorded)
+
+
+@pytest.mark.parametrize("archive", RECENT, ids="-".join, indirect=True)
+def test_a_differential_backup_is_restored_whole(archive):
+    cluster, recorded = archive
+    node = restore(cluster, "backup.diff.snap", "--base", cluster.directory / "full.snap")
+    assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
+    finish_upload(node)
+
+
+@pytest.mark.parametrize("archive", RECENT, ids="-".join, indirect=True)
+def test_a_request_id_is_still_known(archive, tmp_path):
+    """Ids last for minutes, so the nodes' clocks go on from where the archive ends."""
+    cluster, recorded = archive
+    clock = Clock(build_library(tmp_path), tmp_path / "clock")
+    clock.set_error(recorded["request"]["time"] + 30 - int(time.time()))
+    for node in cluster.nodes:
+        node.environment = clock.environment
+    cluster.start_nodes()
+    assert identified_write(cluster.nodes[0], attempt=1).revision == recorded["request"]["revision"]
+    assert failure(lambda: identified_write(cluster.nodes[0], attempt=2, data=b"other"))[1] == "IdempotencyParameterMismatch"
+
+
+@pytest.mark.parametrize("release", ["9b9d3d0a"])
+def test_a_long_log_is_applied_as_its_release_did(release, tmp_path):
+    recorded = unpack(backlog.archive_of(release), tmp_path)
+    with contextlib.closing(backlog.cluster_in(tmp_path)) as cluster:
+        assert [backlog.replayed(node, tmp_path / f"{node.number}.snap") for node in cluster.nodes] == recorded["states"]
+        first = cluster.start().nodes[0]
+        assert min(map(backlog.unapplied_count, cluster.nodes)) > backlog.UNAPPLIED_MIN
+        assert_kept(recorded["contents"], describe(first, recorded["user_key"]))
+        verified = rustfs_admin("metadata", "verify", "--deep", node=first)
+        assert verified.code == 0, verified
 
 
 # Later releases have marked their directories themselves.

@@ -2,6 +2,7 @@
 
 Each archive holds `node-N/data` for each node, `backup.snap`, and `contents.json`: what the release itself answered about its data.
 From eacc0c1e on, it also holds `keyring`, the keys of the outside store in `store`, and the join `token` of a standby node.
+From 9b9d3d0a on, it holds the self-contained `full.snap` and the differential `backup.diff.snap` too. `backlog.py` writes a long log.
 The archives are never written again. To add those of a release, build it, and run this in `Tests/EndToEndTests`:
 
     RUSTFS_TEST_STORE=http://ACCESS_KEY:SECRET_KEY@HOST:PORT RUSTFS_BINARY=/path/to/its/rustfs-metadata python -m releases COMMIT
@@ -9,6 +10,7 @@ The archives are never written again. To add those of a release, build it, and r
 
 import json
 import pathlib
+import subprocess
 from typing import Any
 
 from support.cluster import Cluster, Node
@@ -31,6 +33,21 @@ def has_users(release: str) -> bool:
 def has_controls(release: str) -> bool:
     """Whether it has what `controls.py` writes."""
     return release not in ("9f87a51", "bac53a4")
+
+
+def has_differentials(release: str) -> bool:
+    """Whether its archives have a differential backup and request ids."""
+    return has_controls(release) and release != "eacc0c1e"
+
+
+def pack(directory: pathlib.Path, archive: pathlib.Path, names: list[str]) -> None:
+    # The log's segments are mostly zeros.
+    for segment in directory.glob("node-*/data/raft/log/*.log"):
+        subprocess.run(["fallocate", "--dig-holes", segment], check=True)
+    # With the large dictionary, the copies of an encrypted body take the space of one.
+    subprocess.run(
+        ["tar", "--create", "-I", "xz -9", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--directory", directory,
+         "--file", archive, *names], check=True)
 
 
 class Archived(Cluster):

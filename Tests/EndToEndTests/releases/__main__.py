@@ -4,19 +4,20 @@ import contextlib
 import json
 import os
 import pathlib
-import subprocess
 import sys
 import tempfile
+import time
 from typing import Any
 
+from support.admin import rustfs_admin
 from support.backups import create
 from support.clients import make_client
 from support.cluster import Node, wait_until
 from support.outside import OutsideBucket
 
-from releases import ARCHIVES, KINDS, Archived, has_controls, has_users
+from releases import ARCHIVES, KINDS, Archived, has_controls, has_differentials, has_users, pack
 from releases.contents import changes, content, describe, s3_client
-from releases.controls import describe_controls, describe_sites, join_standby, write_controls
+from releases.controls import describe_controls, describe_sites, identified_write, join_standby, write_controls
 
 
 def upload(s3: Any, key: str, sizes: list[int]) -> dict[str, Any]:
@@ -86,6 +87,21 @@ def write_access(node: Node) -> list[str]:
     return [key["AccessKeyId"], key["SecretAccessKey"]]
 
 
+def download(cluster: Archived, *options: str | pathlib.Path) -> None:
+    """Only a download can be differential, and it needs an admin token."""
+    node, token = cluster.nodes[0], {"RUSTFS_ADMIN_TOKEN": "the-admin-token-of-these-archives"}
+
+    def restart(environment: dict[str, str]) -> None:
+        assert node.stop() == 0
+        node.environment = environment
+        cluster.wait_until_ready(nodes=[node.start()])
+
+    restart(token)
+    done = rustfs_admin("metadata", "snapshot", "create", *options, node=node, environment=token)
+    assert done.code == 0, done
+    restart({})
+
+
 def write_archive(release: str, kind: str, directory: pathlib.Path, outside: OutsideBucket | None) -> None:
     cluster = Archived(directory, release, kind, outside)
     standby = cluster.nodes.pop() if cluster.has_sites else None
@@ -102,16 +118,22 @@ def write_archive(release: str, kind: str, directory: pathlib.Path, outside: Out
         if has_controls(release):
             write_controls(cluster)
             recorded["controls"] = describe_controls(node)
+        if has_differentials(release):
+            download(cluster, "--self-contained", "--to", directory / "full.snap")
         if standby:
             cluster.write_configuration(standby)
             join_standby(cluster, standby)
             recorded["sites"] = describe_sites(node)
         if has_users(release):
             recorded["user_key"] = write_access(node)
+            if has_differentials(release):
+                recorded["request"] = {"revision": identified_write(node).revision, "time": int(time.time())}
             recorded["changes"] = changes(node, recorded["position"])["changes"]
         recorded["contents"] = describe(node, recorded["user_key"])
         if kind == "cluster":
             wait_until(lambda: all(list(each.data.glob("raft/snapshot/*/manifest")) for each in cluster.nodes[:3]), 60, "snapshots")
+        if has_differentials(release):
+            download(cluster, "--base", directory / "full.snap", "--to", directory / "backup.diff.snap")
         create(node, directory / "backup.snap")
         # One more write, and no clean stop: the next release has to replay this one's logs.
         s3_client(node).put_object(Bucket="empty", Key="last", Body=b"after the backup")
@@ -120,19 +142,15 @@ def write_archive(release: str, kind: str, directory: pathlib.Path, outside: Out
     finally:
         cluster.close()
     (directory / "contents.json").write_text(json.dumps(recorded, indent=1))
-    # The log's segments are mostly zeros.
-    for segment in directory.glob("node-*/data/raft/log/*.log"):
-        subprocess.run(["fallocate", "--dig-holes", segment], check=True)
     names = ["contents.json", "backup.snap", *(f"node-{each.number}/data" for each in cluster.nodes)]
     if outside:
         for key in outside.keys(part=""):
             (directory / "store" / key).parent.mkdir(parents=True, exist_ok=True)
             (directory / "store" / key).write_bytes(outside.get(key))
         names += ["store", "keyring", *(["token"] if standby else [])]
-    # With the large dictionary, the copies of an encrypted body take the space of one.
-    subprocess.run(
-        ["tar", "--create", "-I", "xz -9", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--directory", directory,
-         "--file", ARCHIVES / f"{release}-{kind}.tar.xz", *names], check=True)
+    if has_differentials(release):
+        names += ["full.snap", "backup.diff.snap"]
+    pack(directory, ARCHIVES / f"{release}-{kind}.tar.xz", names)
 
 
 def main(release: str) -> None:

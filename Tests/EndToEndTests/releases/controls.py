@@ -91,6 +91,13 @@ def write_leased(node: Node) -> None:
     store.DeleteObject(bucket="leased", key="external")
 
 
+def identified_write(node: Node, attempt: int = 0, data: bytes = b"once") -> Any:
+    """It fails if it is applied a second time."""
+    store = Store(node.grpc_address)
+    store.metadata += [("x-rustfs-request-id", "archived"), ("x-rustfs-attempt", str(attempt))]
+    return store.PutObject(object={"bucket": "plain", "key": "identified", "conditions": {"if_absent": True}}, data=data)
+
+
 def join_standby(cluster: Archived, standby: Node) -> None:
     first, token = cluster.nodes[0], cluster.directory / "token"
     wait_until(lambda: all(row["site"] == "east" for row in page(first, "/metadata/status")["nodes"]), 60, "the sites are recorded")
@@ -106,6 +113,7 @@ def write_controls(cluster: Archived) -> None:
     write_locked(make_client(cluster.nodes[0]))
     write_outside(cluster.nodes[0])
     write_leased(cluster.nodes[0])
+    wait_until(lambda: not page(cluster.nodes[0], "/quotas")["quotas"][0].get("counting"), 60, "the quota's metadata is counted")
 
 
 def describe_controls(node: Node) -> Any:
