@@ -6,7 +6,7 @@ import Testing
 struct DeliveryQueueTests {
     /// Plays the feed, the target and the clock. An event is its place in `lanes`.
     private struct World {
-        let lanes: [UInt64]
+        var lanes: [UInt64]
         let limits: DeliveryLimits
         var queue: DeliveryQueue<Int>
         var saved = DeliveryProgress(position: CommitPosition(index: 0, offset: .max))
@@ -108,6 +108,19 @@ struct DeliveryQueueTests {
         world.run(ticks: 100)
         #expect(world.accepted.sorted() == Array(0..<8000))
         #expect(world.isInOrder && world.queue.isEmpty)
+    }
+
+    @Test(
+        "After an outage the oldest events go first, but rejected ones delay a new one by only seconds",
+        arguments: [true, false])
+    func newEvent(isBack: Bool) {
+        var world = World(lanes: Array(0..<5))
+        world.rejects = { _ in true }
+        world.run(ticks: 400)
+        world.lanes.append(5)
+        world.rejects = { !isBack && $0 < 5 }
+        world.run(ticks: isBack ? 2 : 13)
+        #expect(world.accepted == (isBack ? Array(0...5) : [5]))
     }
 
     @Test("A target that is down gets each event once, and then one retry for each tick")

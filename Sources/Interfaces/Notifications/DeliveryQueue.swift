@@ -52,6 +52,10 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
     private static var failingLaneCountMax: Int { 10 }
     /// Each takes one of the cluster's `CursorLimits.countMax` cursors.
     private static var heldCountMax: Int { 32 }
+    /// How long new events let the older ones go first while the target seems down. It may only be rejecting those.
+    private static var yieldTickCountMax: Int { 12 }
+    /// A target that has just come back gets so many messages one at a time.
+    private static var warmUpCountMax: Int { 10 }
 
     private let limits: DeliveryLimits
     private var lanes: [UInt64: Lane] = [:]
@@ -73,6 +77,13 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
     /// While the last message has failed, the target may be down, and gets only one retry for each tick.
     private var isFailing = false
     private var hasRetryTurn = false
+    /// Since the last success.
+    private var failedFirstTryCount = 0
+    private var hasSucceededInTick = false
+    /// Several messages have failed at their first try, and none has succeeded for a tick.
+    private var isDown = false
+    private var yieldTickCount = 0
+    private var warmUpCount = 0
 
     package init(from progress: DeliveryProgress, limits: DeliveryLimits) {
         self.limits = limits
@@ -85,6 +96,7 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
 
     package var isEmpty: Bool { lanes.isEmpty }
     package var hasRoom: Bool { count < Self.countMax }
+    private var isYielding: Bool { isDown && yieldTickCount < Self.yieldTickCountMax }
     var hasFailures: Bool { lanes.values.contains { $0.batchSizeMax != .max } }
     var oldestTimestamp: UInt64? { lanes.values.lazy.compactMap { $0.items.first?.timestamp }.min() }
 
@@ -121,9 +133,10 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
 
     /// - Returns: nil: nothing more can be sent now.
     package mutating func next() -> Message? {
-        guard sendingCount < Int(concurrency) else { return nil }
+        guard sendingCount < (warmUpCount > 0 ? 1 : Int(concurrency)) else { return nil }
         // Retries may all hang, so they get only half of the places.
         let isRetry = !retries.isEmpty && (hasRetryTurn || !isFailing) && retryingCount < max(1, Int(concurrency) / 2)
+        guard isRetry || !isYielding else { return nil }
         var message = Message(isRetry: isRetry)
         var sizeMax = limits.batchSize
         while let id = isRetry ? retries.first : ready.first?.lane, let lane = lanes[id] {
@@ -144,7 +157,9 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
     package mutating func accept(_ message: Message, isSlow: Bool) {
         for (id, count) in end(message) { remove(count, from: id) }
         concurrency = min(concurrency + (isSlow ? 1 / concurrency : 1), Double(limits.concurrency))
-        isFailing = false
+        warmUpCount = isDown ? Self.warmUpCountMax : max(0, warmUpCount - 1)
+        if isDown { endPauses() }
+        (isFailing, isDown, failedFirstTryCount, hasSucceededInTick) = (false, false, 0, true)
     }
 
     /// A batch is halved, so that an event which the target rejects ends up alone.
@@ -157,7 +172,8 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
             lanes[id] = lane
         }
         concurrency = max(concurrency / 2, limits.concurrencyMin)
-        (isFailing, hasRetryTurn) = (true, false)
+        (isFailing, hasRetryTurn, warmUpCount) = (true, false, 0)
+        if !message.isRetry { failedFirstTryCount += 1 }
     }
 
     package mutating func tick() {
@@ -174,6 +190,10 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
             behind.remove(id)
         }
         retries += due.sorted { $0.position < $1.position }.map(\.lane)
+        isDown = failedFirstTryCount > 1 && !hasSucceededInTick
+        hasSucceededInTick = false
+        yieldTickCount = isDown && !ready.isEmpty ? yieldTickCount + 1 : 0
+        if isYielding, !ready.isEmpty, retries.isEmpty { endPauses() }
     }
 
     /// What the next leader needs to go on from here.
@@ -186,6 +206,14 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
     }
 
     // MARK: Lanes
+
+    private mutating func endPauses() {
+        for (id, lane) in lanes where lane.tickCount > 0 {
+            lanes[id]?.tickCount = 0
+            retries.append(id)
+        }
+        retries = retries.compactMap { id in lanes[id].map { ($0.done, id) } }.sorted { $0.0 < $1.0 }.map { $0.1 }
+    }
 
     /// - Returns: how many events each lane has in the message.
     private mutating func end(_ message: Message) -> [UInt64: Int] {
