@@ -226,6 +226,7 @@ paths:
         - { name: with_data, in: query, schema: { type: boolean, default: true } }
         - { name: self_contained, in: query, schema: { type: boolean, default: false } }
         - { name: skip_lost, in: query, schema: { type: boolean } }
+        - { name: without_copy, in: query, schema: { type: boolean, default: false } }
         - { name: without_claim, in: query, schema: { type: boolean, default: false } }
         - { name: rate_mib, in: query, schema: { type: integer, minimum: 1, maximum: 100000, default: 32 } }
         - { name: consistency, in: query, schema: { type: string, enum: [linearizable, eventual], default: linearizable } }
@@ -828,6 +829,7 @@ components:
         with_data: { type: boolean, default: true, description: Include the bodies of objects larger than 128 KiB. }
         skip_lost: { type: boolean, description: "By default, objects that cannot be read are left out, and the export ends as failed although the file is written. With true, it ends as done. With false, no file is written." }
         self_contained: { type: boolean, default: false, description: "Include all bodies, also those in outside stores." }
+        without_copy: { type: boolean, default: false, description: "Save the store's files as they are. This needs no room in `kv_path`, but the file may include deleted content." }
         without_claim: { type: boolean, default: false, description: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days." }
         rate_mib: { type: integer, minimum: 1, maximum: 100000, description: Write at most this many MiB per second. }
         consistency: { type: string, enum: [linearizable, eventual], default: linearizable, description: "With eventual, the file contains the node's local state, which may lack the latest writes. No leader is required in that case." }

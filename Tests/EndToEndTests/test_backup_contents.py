@@ -1,5 +1,6 @@
 """What a backup holds without any option, and what it does about objects that it cannot read."""
 
+import contextlib
 import json
 import os
 import re
@@ -10,6 +11,7 @@ from support import backups
 from support.admin import ADMIN_BINARY
 from support.bodies import bodies, flip_block, get, put
 from support.cluster import ENVIRONMENT, wait_until
+from support.disk import SmallDisk
 from support.outside import stores_section
 
 TOKEN = "a-token-for-the-contents-of-backups"
@@ -133,3 +135,21 @@ def test_a_store_that_can_be_read_is_backed_up_whatever_else_it_refuses(make, ou
     outside.delete(segment)
     assert lost_keys(single.create("--self-contained", "--to", tmp_path / "rest.snap", code=3)) == ["first"]
     assert second in (tmp_path / "rest.snap").read_bytes()
+
+
+def test_a_nearly_full_node_is_saved_without_a_copy(make, tmp_path):
+    try:
+        disk = SmallDisk(tmp_path / "disk")
+    except (subprocess.CalledProcessError, OSError):
+        pytest.skip("no file system can be mounted here")
+    with contextlib.closing(disk):
+        single = make(data_directories={1: disk.path / "data"})
+        for number in range(400):
+            single.write(number, 120_000)
+        # The first checkpoint flushes what is in memory.
+        single.create("--to", tmp_path / "roomy.snap")
+        disk.fill(leaving=8 << 20)
+        refused = single.admin("metadata", "snapshot", "create", "--to", tmp_path / "full.snap", code=1)
+        assert b"--without-copy" in refused.stderr
+        single.create("--to", tmp_path / "full.snap", "--without-copy")
+        assert backups.inspect(tmp_path / "full.snap")["objects"] == 400

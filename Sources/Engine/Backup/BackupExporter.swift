@@ -247,7 +247,7 @@ package final class BackupExporter: Sendable {
             let (lostStores, refusal) = try await take(claim, for: request)
             claim = claim?.omitting(lostStores)
             if refusal == nil { await claim?.dropLeftovers(logger) }
-            var lost = try await keepLiveRecords(of: &exported, request, threads)
+            var lost = request.skipsCopy ? [] : try await keepLiveRecords(of: &exported, request, threads)
             let bodies = surveys ? try await lostBodies(of: exported, in: lostStores, request, threads) : []
             if !bodies.isEmpty || !lost.isEmpty {
                 (exported, lost) = try await BackupError.blocking(on: threads) { [exported, lost] () throws(BackupError) in

@@ -19,6 +19,8 @@ package struct BackupRequest: Hashable, Sendable {
     package var failsOnLoss = false
     /// Works while an outside store is down, but the file is usable only until the horizon passes it.
     package var skipsClaim = false
+    /// Needs no room for a copy of the records, but the file then has whatever deleted content the store's files still hold.
+    package var skipsCopy = false
     /// Bytes written in a second, at most.
     package var bytesPerSecond: UInt64 = 32 << 20
     /// What the file must leave free on its disk.

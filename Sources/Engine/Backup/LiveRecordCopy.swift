@@ -87,7 +87,8 @@ struct LiveRecordCopy: Sendable {
         let available = try BackupError.files { () throws(FileSystemError) in try fileSystem.availableByteCount(at: target.path)
         }
         guard available >= spareByteCount else {
-            throw .store(KeyValueStoreError(.noSpace, "the disk of kv_path has no room for a temporary copy of the metadata."))
+            let text = "the disk of kv_path has no room for a temporary copy of the metadata (--without-copy needs none)."
+            throw .store(KeyValueStoreError(.noSpace, text))
         }
         let (family, transaction) = (KeySchema.families[familyIndex], target.makeTransaction())
         var byteCount = 0

@@ -38,6 +38,7 @@ struct SnapshotRequests: SnapshotAdministration {
         (backup.skipsLost, backup.failsOnLoss) = (request.skipLost == true, request.skipLost == false)
         backup.reservedByteCount = UInt64(settings.storage.reservedBytes)
         backup.skipsClaim = request.withoutClaim ?? false
+        backup.skipsCopy = request.withoutCopy ?? false
         backup.isSelfContained = request.selfContained ?? false
         backup.uploadMark = uploadMark
         // If the cluster has just accepted that upload, it has a leader, and this node can catch up to see it.

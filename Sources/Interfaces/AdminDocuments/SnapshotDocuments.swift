@@ -20,6 +20,8 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     package var skipLost: Bool?
     /// Take no claim on the bodies in outside stores.
     package var withoutClaim: Bool?
+    /// Save the store's files as they are, which needs no room but may include deleted content.
+    package var withoutCopy: Bool?
     /// Include all bodies, also those in outside stores.
     package var selfContained: Bool?
 

@@ -47,6 +47,9 @@ struct CreateSnapshot: AsyncParsableCommand {
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
+    @Flag(help: "For a nearly full disk: save the store's files as they are, with any deleted content that is still in them.")
+    var withoutCopy = false
+
     @Flag(help: "Exit with 0 although objects are left out because they cannot be read.")
     var skipLost = false
 
@@ -67,7 +70,7 @@ struct CreateSnapshot: AsyncParsableCommand {
     private var request: BackupRequest {
         var request = BackupRequest(path: AbsolutePath.of(path), withData: !withoutData)
         request.isSelfContained = selfContained
-        (request.skipsClaim, request.skipsLost) = (withoutClaim, skipLost)
+        (request.skipsClaim, request.skipsCopy, request.skipsLost) = (withoutClaim, withoutCopy, skipLost)
         // A running node shares the disks.
         if setAside == nil { request.bytesPerSecond = .max }
         return request

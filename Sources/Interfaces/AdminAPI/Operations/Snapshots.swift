@@ -22,12 +22,16 @@ extension AdminRoute {
         .POST, "/metadata/snapshots", action: "create-snapshot", audit: .always, hasBody: true
     ) { call throws(AdminError) in
         let fields = try RequestFields(
-            call.body, known: ["path", "with_data", "rate_mib", "consistency", "skip_lost", "without_claim", "self_contained"])
+            call.body,
+            known: [
+                "path", "with_data", "rate_mib", "consistency", "skip_lost", "without_claim", "without_copy", "self_contained",
+            ])
         var request = SnapshotFileRequest(
             path: try fields.textIfAny("path"), withData: try fields.flag("with_data"),
             rateMib: try fields.number("rate_mib", in: 1...100_000), consistency: try fields.choice("consistency"),
             skipLost: try fields.flag("skip_lost"))
         request.withoutClaim = try fields.flag("without_claim")
+        request.withoutCopy = try fields.flag("without_copy")
         request.selfContained = try fields.flag("self_contained")
         if request.selfContained == true { request.withData = true }
         if request.skipLost == true, request.withData == false {

@@ -15,7 +15,11 @@ package enum TransferRoute: String, CaseIterable, Sendable {
 
     fileprivate var parameters: Set<String> {
         switch self {
-        case .download: ["with_data", "self_contained", "skip_lost", "without_claim", "rate_mib", "consistency", "upload_mark"]
+        case .download:
+            [
+                "with_data", "self_contained", "skip_lost", "without_claim", "without_copy", "rate_mib", "consistency",
+                "upload_mark",
+            ]
         case .confirm: ["id", "timeout_ms"]
         case .upload: ["skip_lost", "base_bytes"]
         case .trace: []
@@ -77,6 +81,7 @@ extension AdminService {
             rateMib: try call.number("rate_mib", in: 1...100_000), consistency: consistency,
             skipLost: call.query["skip_lost"] == nil ? nil : try call.flag("skip_lost"))
         (options.withoutClaim, options.selfContained) = (try call.flag("without_claim"), try call.flag("self_contained"))
+        options.withoutCopy = try call.flag("without_copy")
         let base = try await Self.body(of: request, upTo: BackupBase.byteCountMax)
         if options.withData == false, options.skipLost == true || options.selfContained == true || !base.isEmpty {
             throw .malformed("skip_lost, self_contained and a base cannot be combined with with_data=false.")

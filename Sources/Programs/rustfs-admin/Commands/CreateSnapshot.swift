@@ -52,6 +52,9 @@ struct CreateSnapshot: AdminCommand {
     @Flag(help: "Take no claim, so that outside stores may be down. The file may become unusable after keep_days.")
     var withoutClaim = false
 
+    @Flag(help: "For a nearly full disk: save the store's files as they are, with any deleted content that is still in them.")
+    var withoutCopy = false
+
     @Flag(help: "Exit with 0 although objects are left out because they cannot be read.")
     var skipLost = false
 
@@ -106,6 +109,7 @@ struct CreateSnapshot: AdminCommand {
         }
         var query = "with_data=\(hasData)&self_contained=\(selfContained)"
         query += "&without_claim=\(withoutClaim)&consistency=\(consistency.rawValue)"
+        if withoutCopy { query += "&without_copy=true" }
         if let rateMib { query += "&rate_mib=\(rateMib)" }
         // A pipe cannot start again, so the node must find the unreadable bodies first.
         let surveys = skipLost || hasData && location == .standard
@@ -160,6 +164,7 @@ struct CreateSnapshot: AdminCommand {
         var request = SnapshotFileRequest(
             path: path, withData: hasData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
         if withoutClaim { request.withoutClaim = true }
+        if withoutCopy { request.withoutCopy = true }
         if selfContained { request.selfContained = true }
         let begun = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
         let file = try AdminClient.decode(SnapshotExportDocument.self, begun).path
