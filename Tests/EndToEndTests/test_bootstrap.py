@@ -87,8 +87,10 @@ def test_neither_an_old_file_nor_a_restore_undoes_an_edit(own_cluster, tmp_path)
     for node in cluster.start().nodes:
         wait_until_applied(node)
     create(first, tmp_path / "old.snap")
-    restart(first, users=[user(NEW), user(OLD, "late"), user(OLD, "gone")])
+    restart(first, users=[user(NEW), user(OLD, "late"), user(OLD, "gone"), user(OLD, "banned")], buckets=[photos("*")])
     admin(first, "user", "delete", "gone", "--force")
+    admin(first, "user", "disable", "banned")
+    make_client(first).delete_bucket_policy(Bucket="photos")
     restart(second, users=[user(OLD)])
     assert works(second, NEW) and not works(second, OLD)
     finding = "user=app: this node has an earlier value of 'access_key'"
@@ -97,7 +99,9 @@ def test_neither_an_old_file_nor_a_restore_undoes_an_edit(own_cluster, tmp_path)
     admin(first, "metadata", "snapshot", "restore", "--path", tmp_path / "old.snap", "--yes")
     wait_until(lambda: first.log().count("bucket=node-1-start-1") == 2, 60, first.log)
     assert works(first, NEW) and works(first, OLD, "late")
-    assert not works(first, OLD) and not works(first, OLD, "gone")
+    assert not works(first, OLD) and not works(first, OLD, "gone") and not works(first, OLD, "banned")
+    wait_until(lambda: "bucket=photos: a restore has removed it" in first.log(), 60, first.log)
+    assert "photos" not in [each["Name"] for each in make_client(first).list_buckets()["Buckets"]]
 
 
 def test_a_user_that_is_missing_after_an_upgrade_needs_a_new_secret(tmp_path):

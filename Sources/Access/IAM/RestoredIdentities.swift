@@ -34,6 +34,7 @@ package struct RestoredIdentities {
         for (_, resource) in saved.resources.sorted(by: { $0.key < $1.key }) {
             if let current = running.counterpart(of: resource) { merge(resource, current) } else { deleted.append(resource) }
         }
+        addBootstrapped(new)
         addReferenced()
         bringBack(deleted, now: now)
 
@@ -81,6 +82,18 @@ package struct RestoredIdentities {
         }
         // What both refer to is merged by itself.
         return Self.mayRestrict(from: saved.policies(of: old, without: new), to: running.policies(of: new, without: old))
+    }
+
+    /// Bootstrap would create these again from its file, without what commands have taken from them. It gives them their keys.
+    private mutating func addBootstrapped(_ records: [String: [UInt8]]) {
+        for var resource in running.resources.values where saved.counterpart(of: resource) == nil {
+            guard let kind = BootstrapItem.Kind(rawValue: resource.kind.rawValue), !resource.isRoot,
+                records[BootstrapRecord.key(of: BootstrapItem(kind, resource.name), account: resource.account)] != nil
+            else { continue }
+            resource.accessKeys = []
+            resources[resource.key] = resource
+            if resource.isBanned { list(resource, isDisabled: true) }
+        }
     }
 
     /// The groups and policies that are newer than the snapshot, as far as something that has stayed needs them.

@@ -9,6 +9,8 @@ extension BootstrapPlan {
         if record[.presence].state == .due, !record[.presence].current.isEmpty, isMissing {
             guard isUpToDate else { return }
             if item.kind == .bucket {
+                // A restore has removed the bucket, and a command may have closed it before.
+                if record[.document].state == .disputed { return }
                 // They are settled when they are found in the bucket.
                 (record[.document].state, record[.versioning].state) = (.due, .due)
                 return write(.create)

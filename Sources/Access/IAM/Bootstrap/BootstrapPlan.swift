@@ -230,6 +230,11 @@ extension BootstrapPlan {
             let what = item.isListed ? "it was removed from the file" : "it is still in the file"
             return outcome.remarks.append("\(what) of other nodes")
         }
+        if item.kind == .bucket, context.bucket == nil, record[.presence].state == .due, record[.document].state == .disputed {
+            return outcome.remarks.append(
+                "a restore has removed it, and its policy may have been changed by command, so create it and its policy yourself"
+            )
+        }
         for field in fields {
             let name = field == .document && item.kind == .bucket ? "policy" : field.rawValue
             if marks[field] != record[field].current {
@@ -238,7 +243,7 @@ extension BootstrapPlan {
                 let isKey = field == .accessKey
                 outcome.remarks.append(
                     isKey
-                        ? "its key may have been revoked, so it is created only with a new secret"
+                        ? "its key may have been revoked, so it is created only with another secret; list its keys and delete those that it should not have"
                         : "'\(name)' differs from what it has, which may have been set by command")
             }
         }
