@@ -220,8 +220,9 @@ paths:
         Needs the token or a client certificate even on a loopback address, and is not available through the console. The
         parameters are those of SnapshotFile. The response begins once the node has checked its records. After a later failure,
         the node closes the connection before Content-Length is reached, and GET /metadata/snapshots gives the reason.
-        Repeat the request if that says `repeatable`. The header `Snapshot-Incomplete: true` marks a file that lacks unreadable
-        objects or its claim.
+        An unreadable object or a refused claim fails the download, unless the request has `skip_lost=true` or the header
+        `Snapshot-Incomplete: accept`. The response then marks such a file with `Snapshot-Incomplete: true`. If it breaks off
+        and the reason says `repeatable`, repeat the request.
       parameters:
         - { name: with_data, in: query, schema: { type: boolean, default: true } }
         - { name: self_contained, in: query, schema: { type: boolean, default: false } }

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 from support import backups
-from support.admin import ADMIN_BINARY
+from support.admin import ADMIN_BINARY, ask
 from support.bodies import bodies, flip_block, get, put
 from support.cluster import ENVIRONMENT, wait_until
 from support.disk import SmallDisk
@@ -83,6 +83,11 @@ def test_a_damaged_body_leaves_an_incomplete_backup_and_an_alert_until_it_is_gon
     for option in ("--to", "--path"):
         export = single.create(option, tmp_path / f"{option}.snap", code=3)
         assert (export["state"], lost_keys(export)) == ("failed", ["damaged"])
+    download = [
+        "curl", "--fail", "--silent", "--output", os.devnull, "-X", "POST", "-H", f"Authorization: Bearer {TOKEN}",
+        f"http://127.0.0.1:{single.node.admin_port}/metadata/snapshots/download"]
+    assert subprocess.run(download, timeout=120, check=False).returncode != 0
+    wait_until(lambda: ask(single.node, "GET", "/metadata/snapshots", token=TOKEN)[1]["state"] == "failed", 60, "the download ends")
     piped = single.admin("metadata", "snapshot", "create", "--to", "-", code=3)
     assert b'key "damaged"' in piped.stderr
     (tmp_path / "piped.snap").write_bytes(piped.stdout)

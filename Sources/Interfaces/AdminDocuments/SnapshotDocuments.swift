@@ -40,7 +40,7 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
         case running, done, failed
     }
 
-    /// Marks a download that lacks unreadable objects, or whose claim was refused.
+    /// Marks a download that lacks unreadable objects, or whose claim was refused. A request must ask for one with `accept`.
     package static let incompleteHeader = "Snapshot-Incomplete"
 
     package var path: String

@@ -74,6 +74,7 @@ struct SnapshotDownload {
             var request = request
             request.body = base
             request.headers.append(("Content-Type", "application/octet-stream"))
+            request.headers.append((SnapshotExportDocument.incompleteHeader, "accept"))
             let exchange = try await request.begin()
             let head = try await exchange.cancellable { () async throws(WebFailure) in try await exchange.answer() }
             guard head.status == .ok else { return try await request.answer(after: head, of: exchange) }

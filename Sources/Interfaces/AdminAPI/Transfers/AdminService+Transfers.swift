@@ -76,10 +76,12 @@ extension AdminService {
         guard let consistency = SnapshotFileRequest.Consistency(rawValue: call.query["consistency"] ?? "linearizable") else {
             throw .malformed("consistency must be linearizable or eventual.")
         }
+        // A client that looks only at the status would take an incomplete file for a good one.
+        let notices = request.headers.first(name: SnapshotExportDocument.incompleteHeader) == "accept"
         var options = SnapshotFileRequest(
             path: "download", withData: call.query["with_data"] == nil ? true : try call.flag("with_data"),
             rateMib: try call.number("rate_mib", in: 1...100_000), consistency: consistency,
-            skipLost: call.query["skip_lost"] == nil ? nil : try call.flag("skip_lost"))
+            skipLost: notices && call.query["skip_lost"] == nil ? nil : try call.flag("skip_lost"))
         (options.withoutClaim, options.selfContained) = (try call.flag("without_claim"), try call.flag("self_contained"))
         options.withoutCopy = try call.flag("without_copy")
         let base = try await Self.body(of: request, upTo: BackupBase.byteCountMax)
