@@ -85,7 +85,7 @@ struct TakeoverTests {
         #expect(try cluster.answer(to: .switchSite("west")) == .done)
     }
 
-    @Test("A new node that lacks a key is taken back, unless the voter that it replaces is dead or lacks it too")
+    @Test("A new node that lacks a key is taken back, unless the voter that it replaces lacks it too")
     func newNodes() throws {
         let cluster = try TestCluster.east(learners: [])
         let (leader, old) = (try #require(cluster.leader), cluster.followers[0])
@@ -102,10 +102,11 @@ struct TakeoverTests {
         #expect(try outcome(adding: 4, for: old).contains("node 4 lacks an encryption key"))
         #expect(try outcome(adding: 5, for: nil).contains("node 5 lacks an encryption key"))
         #expect(cluster.leadersConfiguration == before)
-        old.crash()
-        cluster.run(milliseconds: 3500)
+        observe(.lacks(.objectKey, among: .keys), on: [old], in: cluster)
         #expect(try outcome(adding: 6, for: old) == "done")
-        #expect(try outcome(adding: 7, for: cluster[6]) == "done")
+        cluster[6].crash()
+        cluster.run(milliseconds: 3500)
+        #expect(try outcome(adding: 7, for: cluster[6]).contains("node 7 lacks an encryption key"))
     }
 
     @Test("The only voter with a key is removed only by force")

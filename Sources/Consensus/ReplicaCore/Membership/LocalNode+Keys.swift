@@ -6,14 +6,13 @@ extension LocalNode {
     private static let everyKey: Lacks = Lacks.keys.union(.masterKey)
 
     /// The keys that the new node of an operator's command must get first, or `.check` or `.contact` while that is not known.
-    /// A voter that does not respond is replaced whatever its successor lacks, because the quorum is at stake then.
+    /// What all responding voters lack does not count, so an outage of Vault keeps no dead voter in its place.
     func keysLacked(by node: NodeID, in operation: MembershipOperation) -> Lacks {
         // A node of the configuration that is turned away could never join under its id.
         guard version >= .takeover, operation.caller != nil else { return [] }
         let own = obstacles(for: node, at: now).intersection(Self.everyKey.union([.check, .contact]))
         guard case .replace(let old, _) = operation.goal else { return own }
-        let others = lacks(of: old, at: now)
-        return others == .contact ? [] : own.subtracting(others.intersection(Self.everyKey))
+        return own.subtracting(lacks(of: old, at: now).intersection(Self.everyKey))
     }
 
     /// Refuses to remove the only voter that is known to have a key.
