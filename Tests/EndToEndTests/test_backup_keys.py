@@ -79,7 +79,8 @@ def test_the_file_alone_opens_nothing_and_a_restore_names_the_key(lost, own_clus
     node = single(own_cluster(1))
     for options in ((), kept(tmp_path, "another-token-than-the-right-one")):
         done = backups.restore(lost.path, node.data, *options)
-        assert done.returncode == 1 and "1 access keys" in done.stderr and "admin token" in done.stderr, done.stderr
+        assert done.returncode == 1 and "admin token" in done.stderr, done.stderr
+        assert "1 access keys" in done.stderr and "1 encrypted objects" in done.stderr
     done = backups.restore(lost.path, node.data, "--skip-lost")
     assert done.returncode == 0 and "no key    1 access keys" in done.stdout and '"contract"' in done.stdout, done
     # The loss is not final.

@@ -153,7 +153,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
 
     package static func masterKeyNotice(isCarried: Bool) -> String {
         isCarried
-            ? "the file has the master key, which a restore opens with today's root secret key or admin token"
+            ? "the file has the master key, sealed under the node's root secret key and any admin token at the time of the backup"
             : "the file lacks the master key, so it does not count as a good backup. Keep a copy of master.key, or set your own root keys or an admin token"
     }
 

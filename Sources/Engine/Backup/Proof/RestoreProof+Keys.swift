@@ -25,7 +25,7 @@ extension RestoreProof {
     /// - Returns: whether the state has any.
     mutating func proveKeys(with probe: (any KeyProbe)?) async throws(BackupError) -> Bool {
         let view = try await Self.view(of: finder.cluster)
-        let hasMasterKey = try await proveMasterKey(with: probe, replacing: view?.access)
+        let master = try await proveMasterKey(with: probe, replacing: view?.access)
         let (records, sealingKeys) = try await read { saved throws(MetadataReadError) in
             try saved.accessRecords(keepingKeysOf: view?.access)
         }
@@ -39,7 +39,7 @@ extension RestoreProof {
                 if entry.request.new.provider == .builtIn { usesBuiltInKey = true }
                 if case .fails = entry.verdict { failed.append(entry) }
             }
-            if exceedsBound(failed.count) { try refuse(failed) }
+            if exceedsBound(failed.count) { try refuse(failed, master?.problem) }
             try await amend(amendments)
         }
         if let view, !failed.isEmpty { try await followRenames(of: &failed, in: view.snapshot, probe, records) }
@@ -47,31 +47,36 @@ extension RestoreProof {
             try await amend(sealingKeys.map { .keep($0) })
         }
         failed.removeAll { $0.verdict == .opens }
-        if !finder.skipsLost { try refuse(failed) }
+        if !finder.skipsLost { try refuse(failed, master?.problem) }
         findings.keyless = failed.map(\.content.object)
-        return hasKeys || hasMasterKey
+        return hasKeys || master != nil
     }
 
-    /// - Returns: whether the state needs one.
+    /// - Returns: nil if the state needs none.
     private mutating func proveMasterKey(
         with probe: (any KeyProbe)?, replacing running: AccessRecords?
-    ) async throws(BackupError) -> Bool {
+    ) async throws(BackupError) -> MasterKeyFinding? {
         let saved = try await read { saved throws(MetadataReadError) in try saved.accessRecords(keepingKeysOf: nil).records }
-        guard let probe, !saved.sealingRecords.isEmpty else { return false }
+        guard let probe, !saved.sealingRecords.isEmpty else { return nil }
         let finding = await probe.unlock(saved, replacing: running, carried: file.header.masterKey)
         findings.lockedKeyCount = finding.problem == nil ? 0 : saved.accessKeyIDs.count
-        if let problem = finding.problem, !finder.skipsLost {
-            throw .keyless(path: file.path, what: "\(findings.lockedKeyCount) access keys that would not work", reason: problem)
-        }
         recoveredSecrets = finding.recovered
         try await amend(finding.changes.map { .keep($0) })
-        return true
+        return finding
     }
 
-    private func refuse(_ failed: [Entry]) throws(BackupError) {
-        for case .fails(let reason) in failed.lazy.map(\.verdict) {
-            throw .keyless(path: file.path, what: "\(failed.count) encrypted objects that would be unreadable", reason: reason)
+    private func refuse(_ failed: [Entry], _ masterKeyProblem: String?) throws(BackupError) {
+        var (losses, reasons) = ([String](), [String]())
+        if let masterKeyProblem {
+            losses.append("\(findings.lockedKeyCount) access keys that would not work")
+            reasons.append(masterKeyProblem)
         }
+        if case .fails(let reason)? = failed.first(where: { $0.verdict != .untried })?.verdict {
+            losses.append("\(failed.count) encrypted objects that would be unreadable")
+            if reason != masterKeyProblem { reasons.append(reason) }
+        }
+        if losses.isEmpty { return }
+        throw .keyless(path: file.path, what: losses.joined(separator: " and "), reason: reasons.joined(separator: " "))
     }
 
     /// A rename, or the completion of an upload, takes the data key to another record.

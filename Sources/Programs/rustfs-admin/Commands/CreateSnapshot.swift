@@ -233,6 +233,7 @@ struct CreateSnapshot: AdminCommand {
             Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.")
         }
         if export.carriesMasterKey == true { Console.write("Keys: \(BackupReport.masterKeyNotice(isCarried: true)).") }
+        Console.write("Keep the configuration too. A restore needs its credentials, and any cluster secret or key file.")
     }
 
     private func warn(about export: SnapshotExportDocument) {
