@@ -156,3 +156,20 @@ def test_a_key_that_is_deleted_during_a_restore_stays_revoked(own_cluster, tmp_p
     assert node.status()["restore"]["state"] == "done"
     active = [key["AccessKeyId"] for key in iam.list_access_keys(UserName="app")["AccessKeyMetadata"] if key["Status"] == "Active"]
     assert len(active) == 1 and active[0] not in keys
+
+
+def test_a_later_backup_of_the_original_cluster_brings_its_revocations_along(own_cluster, tmp_path):
+    node, s3, iam = serving(own_cluster)
+    narrowed = make_user(node, "narrowed", EVERYTHING)
+    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/*"))
+    create(node, tmp_path / "monday.snap")
+    iam.put_user_policy(UserName="narrowed", PolicyName="own", PolicyDocument=policy(Action="s3:ListBucket", Resource="*"))
+    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/logo"))
+    index = create(node, tmp_path / "friday.snap")["index"]
+
+    spare, s3, _ = serving(own_cluster, security=node.cluster.security)
+    for _ in range(index):
+        s3.put_object(Bucket="files", Key="filler")
+    for day, is_open in (("monday", True), ("friday", False)):
+        restore(spare, tmp_path / f"{day}.snap")
+        assert (reads(spare, narrowed), raw(spare, "GET", "/files/ledger", sign=False).status == 200) == (is_open, is_open)

@@ -20,7 +20,7 @@ extension SecretSealer {
             guard !boxes(of: stored).contains(where: { $0.keyIndex == 0 }),
                 let bytes = other.boxes(of: stored).compactMap({ $0.content }).first
             else { return nil }
-            return AccessChange(key: name, value: stored + record(of: SymmetricKey(data: bytes)))
+            return AccessChange(key: name, value: record(of: SymmetricKey(data: bytes)))
         }
     }
 
