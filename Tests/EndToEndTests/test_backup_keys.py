@@ -136,3 +136,15 @@ def test_a_missing_keyring_is_named(own_cluster, tmp_path):
     assert done.returncode == 1 and "keyring key 'main'" in json.loads(done.stdout)["keys"][0]["problem"], done
     done = backups.restore(path, tmp_path / "data")
     assert done.returncode == 1 and "keyring key 'main'" in done.stderr, done.stderr
+
+
+def test_a_node_that_starts_without_the_master_key_file_does_not_lock_it_out(own_cluster, tmp_path):
+    cluster, path = own_cluster(1), tmp_path / "file.snap"
+    node, options = cluster.nodes[0], kept(tmp_path, "the-master-key-of-this-test")
+    node.environment = {"RUSTFS_MASTER_KEY_FILE": str(options[1])}
+    make_user(cluster.start().nodes[0], "app", {"Action": "s3:GetObject"})
+    assert node.stop() == 0
+    node.environment = {}
+    make_user(cluster.start().nodes[0], "later", {"Action": "s3:GetObject"})
+    backups.create(node, path)
+    assert backups.inspect(path, *options)["keys"] == [{"name": "master key", "use": "2 access keys"}]
