@@ -90,7 +90,8 @@ def test_the_file_alone_opens_nothing_and_a_restore_names_the_key(lost, own_clus
 
 def test_inspect_tests_the_kept_keys(lost, tmp_path):
     report = backups.inspect(lost.path)
-    assert report["carries_master_key"] is True and "keys" not in report
+    assert report["master_key_opens_with"] == ["root secret key", "admin token"] and "keys" not in report
+    assert backups.inspect(lost.cold)["master_key_opens_with"] == ["admin token"]
     for options, environment, code in [
         (("--config", lost.configuration), {}, 0), (("--test-keys",), CREDENTIALS, 0), (("--test-keys",), {"RUSTFS_ADMIN_TOKEN": TOKEN}, 0),
         (("--test-keys",), {}, 1), (kept(tmp_path, "a-wrong-secret"), {}, 1),

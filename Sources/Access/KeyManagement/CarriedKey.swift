@@ -13,19 +13,22 @@ package enum CarriedKey {
     ///
     /// - Parameters:
     ///   - generated: the master keys that exist only in the data directory.
-    ///   - passwords: none may be public. Each one alone opens the result.
+    ///   - passwords: the root secret key unless it is public, and the admin token. Each one alone opens the result.
     /// - Returns: as `BackupHeader.masterKey`.
     package static func make(
-        for records: AccessRecords, generated: [String], configured: [String], passwords: [String]
+        for records: AccessRecords, generated: [String], configured: [String], passwords: [String?]
     ) -> [UInt8]? {
         let needed = SecretSealer.needed(among: generated, beside: configured, in: records)
         guard SecretSealer(masterSecrets: configured + needed).opens(records) else { return [] }
         if needed.isEmpty { return nil }
         let salt = (0..<saltByteCount).map { _ in UInt8.random(in: .min ... .max) }
-        let boxes = passwords.compactMap { key(from: $0, salt: salt) }.map {
-            SecretSealer.seal(Array(needed.joined(separator: "\n").utf8), with: $0, boundTo: context)
+        var (kinds, boxes) = (UInt8(0), [UInt8]())
+        for (place, password) in passwords.enumerated() {
+            guard let key = password.flatMap({ key(from: $0, salt: salt) }) else { continue }
+            kinds |= 1 << place
+            boxes += SecretSealer.seal(Array(needed.joined(separator: "\n").utf8), with: key, boundTo: context)
         }
-        return boxes.isEmpty ? [] : [layout, UInt8(boxes.count)] + salt + boxes.joined()
+        return boxes.isEmpty ? [] : [layout, kinds] + salt + boxes
     }
 
     /// Blocks like `make`.
@@ -34,8 +37,8 @@ package enum CarriedKey {
     package static func open(_ bytes: [UInt8], with passwords: [String]) -> [String] {
         let start = 2 + saltByteCount
         guard bytes.count > start, bytes[0] == layout, bytes[1] > 0 else { return [] }
-        let size = (bytes.count - start) / Int(bytes[1])
-        let boxes = (0..<Int(bytes[1])).map { Array(bytes[(start + $0 * size)...].prefix(size)) }
+        let size = (bytes.count - start) / bytes[1].nonzeroBitCount
+        let boxes = (0..<bytes[1].nonzeroBitCount).map { Array(bytes[(start + $0 * size)...].prefix(size)) }
         for password in passwords {
             guard let key = key(from: password, salt: Array(bytes[2..<start])),
                 let text = boxes.compactMap({ SecretSealer.open($0, with: key, boundTo: context) }).first

@@ -85,7 +85,7 @@ package actor KeyTrial: KeyProbe {
     private var missingMasterKey: String {
         let what =
             isCarried
-            ? "The master key in the file opens only with the root secret key or the admin token from the time of the backup."
+            ? "The master key in the file is sealed under the root secret key or the admin token from the time of the backup. `snapshot inspect` says which."
             : "The master key from the time of the backup is missing: master.key, the cluster secret or encryption.master_key_file."
         if !isRunning { return "\(what) Pass it with --key-file, or in the configuration with --config." }
         if masterSecrets.isEmpty { return "This cluster has no master key. Set encryption.master_key_file on every node." }

@@ -7,15 +7,29 @@ extension ServerConfiguration {
     }
 
     /// The secrets under which a backup seals a generated master key. Their holders can administer the node anyway.
-    /// Blocks, because the token's file may have changed.
-    package func backupPasswords() -> [String] {
-        let token: String? =
-            switch admin.token {
-            case nil: nil
-            case .text(let text): text
-            case .file(let path): try? CredentialFile.adminToken(path).secret
-            }
-        return [s3.root.usesPublicCredentials ? nil : s3.root.secretKey, token].compactMap { $0 }
+    /// Blocks.
+    package func backupPasswords() -> [String?] {
+        [s3.root.usesPublicCredentials ? nil : s3.root.secretKey, admin.token?.secret]
+    }
+}
+
+extension ServerConfiguration.Admin.Token {
+    /// The token that an operator's shell has for `rustfs-admin`.
+    package init?(in environment: [String: String]) {
+        guard
+            let token = environment["RUSTFS_ADMIN_TOKEN_FILE"].map(Self.file)
+                ?? environment["RUSTFS_ADMIN_TOKEN"].map(Self.text),
+            token != .text("")
+        else { return nil }
+        self = token
+    }
+
+    /// Blocks, because the file may have changed.
+    package var secret: String? {
+        switch self {
+        case .text(let text): text
+        case .file(let path): try? CredentialFile.adminToken(path).secret
+        }
     }
 }
 

@@ -80,6 +80,12 @@ package struct BackupHeader: Hashable, Sendable {
 
     package var carriesMasterKey: Bool? { masterKey.map { !$0.isEmpty } }
 
+    /// What opens the master key in the file. Nil if it has none.
+    package var masterKeySeals: [String]? {
+        guard let kinds = masterKey?.dropFirst().first else { return nil }
+        return ["root secret key", "admin token"].enumerated().filter { kinds >> $0.offset & 1 == 1 }.map(\.element)
+    }
+
     /// Bytes of the store's files.
     package var storeByteCount: UInt64 { files.reduce(0) { $0 + $1.byteCount } }
 

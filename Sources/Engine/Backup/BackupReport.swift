@@ -71,6 +71,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     package let claim: String?
     /// Whether the file has the generated master key. Nil if the state needs none but those in the configuration.
     package let carriesMasterKey: Bool?
+    package let masterKeyOpensWith: [String]?
     /// Nil unless they were tested.
     package var keys: [Key]?
     package let storeFiles: Int
@@ -113,6 +114,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         lineage = header.outside.map { "\($0.lineage)" }
         claim = header.outside?.claim
         carriesMasterKey = header.carriesMasterKey
+        masterKeyOpensWith = header.masterKeySeals
         storeFiles = header.files.count
         storeBytes = header.storeByteCount
         verified = isVerified
@@ -151,10 +153,12 @@ package struct BackupReport: Encodable, Hashable, Sendable {
 
     package var lacksKey: Bool { keys?.contains { $0.problem != nil } == true }
 
-    package static func masterKeyNotice(isCarried: Bool) -> String {
-        isCarried
-            ? "the file has the master key, sealed under the node's root secret key and any admin token at the time of the backup"
-            : "the file lacks the master key, so it does not count as a good backup. Keep a copy of master.key, or set your own root keys or an admin token"
+    /// - Parameter seals: as `BackupHeader.masterKeySeals`.
+    package static func masterKeyNotice(seals: [String]?) -> String {
+        seals.map {
+            "the file has the master key, which opens with the \($0.joined(separator: " or the ")) from the time of the backup"
+        }
+            ?? "the file lacks the master key, so it does not count as a good backup. Keep a copy of master.key, or set your own root keys or an admin token"
     }
 
     static func date(_ milliseconds: UInt64) -> String {
@@ -194,7 +198,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
         } else if let fingerprint {
             rows.append(("kind", "full, fingerprint \(fingerprint)"))
         }
-        if let carriesMasterKey { rows.append(("keys", Self.masterKeyNotice(isCarried: carriesMasterKey))) }
+        if carriesMasterKey != nil { rows.append(("keys", Self.masterKeyNotice(seals: masterKeyOpensWith))) }
         for key in keys ?? [] {
             rows.append(
                 (key.problem == nil ? "key found" : "no key", "\(key.name), for \(key.use). \(key.problem ?? "It fits.")"))

@@ -20,11 +20,8 @@ package struct KeyOptions: ParsableArguments, Sendable {
 
     /// Tries the keys of the configuration, those in the files, and the shell's admin token. Blocks.
     package func makeTrial(_ configuration: ServerConfiguration) throws(TransferError) -> KeyTrial {
-        let shell = ProcessInfo.processInfo.environment
-        var kept = configuration.backupPasswords() + [shell["RUSTFS_ADMIN_TOKEN"]].compactMap { $0 }
-        if let path = shell["RUSTFS_ADMIN_TOKEN_FILE"], let file = try? CredentialFile.adminToken(path) {
-            kept.append(file.secret)
-        }
+        let shell = ServerConfiguration.Admin.Token(in: ProcessInfo.processInfo.environment)
+        var kept = (configuration.backupPasswords() + [shell?.secret]).compactMap { $0 }
         for path in keyFile {
             do throws(ValueProblem) { kept += try CredentialFile.secrets(in: path) } catch {
                 throw TransferError(.usage, "--key-file: \(error.message)")

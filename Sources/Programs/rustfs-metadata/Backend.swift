@@ -115,7 +115,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger, requests: requests)
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
         engine.restoring?.tryKeys { [weak keys] in
-            keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords() } }
+            keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords().compactMap { $0 } } }
         }
         engine.restoring?.mergeAccess {
             IdentityMerger(masterSecrets: masterSecrets, isSameCluster: $0) { UInt64(clamping: LineLogHandler.wallClock()) }

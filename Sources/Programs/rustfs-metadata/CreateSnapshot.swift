@@ -77,7 +77,8 @@ struct CreateSnapshot: AsyncParsableCommand {
     }
 
     mutating func run() async throws {
-        let settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
+        var settings = try ServerConfiguration.offline(file: config, dataDirectory: dataDir)
+        settings.admin.token = settings.admin.token ?? .init(in: ProcessInfo.processInfo.environment)
         let shortfall: String?
         do {
             let (file, notes) = try await write(settings)

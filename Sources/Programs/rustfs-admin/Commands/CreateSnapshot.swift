@@ -232,13 +232,15 @@ struct CreateSnapshot: AdminCommand {
         if to == "-", export.error == nil {
             Console.write("Once it is stored, record it with `rustfs-admin metadata snapshot confirm`.")
         }
-        if export.carriesMasterKey == true { Console.write("Keys: \(BackupReport.masterKeyNotice(isCarried: true)).") }
+        if export.carriesMasterKey == true {
+            Console.write("The file has the master key, sealed under the node's credentials.")
+        }
         Console.write("Keep the configuration too. A restore needs its credentials, and any cluster secret or key file.")
     }
 
     private func warn(about export: SnapshotExportDocument) {
         if export.carriesMasterKey == false {
-            Console.warn("rustfs-admin: warning: \(BackupReport.masterKeyNotice(isCarried: false)).")
+            Console.warn("rustfs-admin: warning: \(BackupReport.masterKeyNotice(seals: nil)).")
         }
         if let count = export.bodiesOmitted {
             let objects = export.claim == nil && !withoutClaim ? "all objects" : "the local objects"
