@@ -116,3 +116,17 @@ def test_a_user_that_is_missing_after_an_upgrade_needs_a_new_secret(tmp_path):
         assert works(node, NEW, "gallery") and works(node, NEW, "newcomer")
     finally:
         cluster.close()
+
+
+def test_an_item_is_removed_when_the_last_node_that_had_it_is_replaced(own_cluster):
+    cluster = own_cluster(1)
+    (old,) = cluster.nodes
+    configure(old, users=[user(OLD), user(OLD, "dropped")])
+    wait_until_applied(cluster.start().nodes[0])
+    new = cluster.newcomer(2)
+    configure(new, users=[user(OLD)])
+    assert new.start().status()
+    admin(old, "metadata", "replace-node", "--id", "1", "--new-id", "2", "--address", f"127.0.0.1:{new.peer_port}", "--yes")
+    cluster.wait_until_ready(nodes=[new])
+    wait_until(lambda: not works(new, OLD, "dropped"), 60, new.log)
+    assert works(new, OLD)

@@ -16,6 +16,9 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
         var stateID: UInt64?
         var idleCount = 0
         var remarks: [String] = []
+        var members: Set<String> = []
+        /// Steps since the members changed, or since a restore.
+        var calmCount = 0
     }
 
     /// In the worker's status, which is one line. The log has all of them.
@@ -58,9 +61,15 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
             return .idle
         }
         let stateID = engine.accessRecords.stateID
-        if stateID == progress.stateID, progress.remarks.isEmpty || progress.idleCount < Self.idleCountMax { return .notDue }
+        var node = await ownNode()
+        progress.calmCount = node.members == progress.members && stateID == progress.stateID ? progress.calmCount + 1 : 0
+        progress.members = node.members
+        node.isSettled = node.hasSection && progress.calmCount >= Self.idleCountMax
+        let isDue =
+            progress.calmCount == Self.idleCountMax || !progress.remarks.isEmpty && progress.idleCount >= Self.idleCountMax
+        if stateID == progress.stateID, !isDue { return .notDue }
         let found: (refusals: [String], remarks: [String])
-        do throws(IAMError) { found = try await applyAll(context) } catch {
+        do throws(IAMError) { found = try await applyAll(of: node, context) } catch {
             if !wanted.isEmpty {
                 logger.warning("Bootstrap is delayed and will retry", metadata: ["reason": "\(error.message)"])
             }
@@ -82,8 +91,10 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
     }
 
     /// - Throws: what may pass by itself. The rest is for the operator.
-    private func applyAll(_ context: WorkerContext) async throws(IAMError) -> (refusals: [String], remarks: [String]) {
-        let (listed, node) = (items, await ownNode())
+    private func applyAll(of node: BootstrapNode, _ context: WorkerContext) async throws(IAMError) -> (
+        refusals: [String], remarks: [String]
+    ) {
+        let listed = items
         var (refusals, remarks): ([String], [String]) = ([], [])
         var isMasterKeyMissing = false
         // Removed items go first, because a new one may take over a key.

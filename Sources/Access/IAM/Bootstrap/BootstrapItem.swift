@@ -27,6 +27,8 @@ package struct BootstrapNode: Sendable {
     package var members: Set<String>
     /// False if it has no section to compare with its last one. What it had before is then left to the operator.
     package var hasSection = true
+    /// It has a section, and the members have not changed for so long that all of them have read theirs.
+    package var isSettled = false
     /// The policies that its section defines, in small letters.
     package var policyNames: Set<String> = []
 

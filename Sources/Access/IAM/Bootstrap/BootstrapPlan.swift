@@ -53,7 +53,15 @@ struct BootstrapPlan {
         let stored: BootstrapRecord? = try original.record(key)
         if let stored { record = stored } else if item.isListed { try begin() } else { return }
         let node = context.node
+        let isOrphan = record.isOrphan(among: node.members)
         for field in Field.allCases { record[field].votes.removeAll { !node.members.contains($0.node) } }
+        if !item.isListed, node.isSettled, isOrphan {
+            // The last file that had it has left with its node, so this one counts as an edit of that.
+            for field in Field.allCases {
+                record[field].votes =
+                    record[field].votes.filter { $0.node != node.id } + [.init(node: node.id, mark: record[field].current)]
+            }
+        }
         // A file that has never had the item does not remove it.
         if item.isListed || node.hasSection && record[.presence].vote(of: node.id) != nil {
             vote()

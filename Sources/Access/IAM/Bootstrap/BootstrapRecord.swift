@@ -114,6 +114,13 @@ struct BootstrapRecord: Recorded, Equatable {
         return all.sorted { ($0.account, $0.item.title) < ($1.account, $1.item.title) }
     }
 
+    /// The item is in force, but only nodes that have left had it in their files.
+    func isOrphan(among members: Set<String>) -> Bool {
+        let presence = self[.presence]
+        let listing = presence.votes.filter { !$0.mark.isEmpty }.map(\.node)
+        return !presence.current.isEmpty && !listing.isEmpty && members.isDisjoint(with: listing)
+    }
+
     func hasGiven(_ key: AccessKey) -> Bool { self[.accessKey].given.last == key.stamp }
 
     mutating func revoke(_ mark: String) {

@@ -19,11 +19,12 @@ extension IAMDirectory {
         return plan.outcome
     }
 
-    /// The items that the node's section had at some time, and that are not among `listed`.
+    /// The items that the node's section had at some time or that no member has, and that are not among `listed`.
     package func bootstrapItems(besides listed: [BootstrapItem], of node: BootstrapNode, account: String) -> [BootstrapItem] {
         let titles = Set(listed.map { $0.title.lowercased() })
         return BootstrapRecord.all(in: records).filter {
-            $0.account == account && !titles.contains($0.item.title) && $0.record[.presence].vote(of: node.id) != nil
+            $0.account == account && !titles.contains($0.item.title)
+                && ($0.record[.presence].vote(of: node.id) != nil || node.isSettled && $0.record.isOrphan(among: node.members))
         }.map(\.item)
     }
 
