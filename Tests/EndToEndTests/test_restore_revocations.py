@@ -2,6 +2,7 @@
 
 import json
 import threading
+import time
 
 import boto3
 import botocore.exceptions
@@ -158,18 +159,23 @@ def test_a_key_that_is_deleted_during_a_restore_stays_revoked(own_cluster, tmp_p
     assert len(active) == 1 and active[0] not in keys
 
 
-def test_a_later_backup_of_the_original_cluster_brings_its_revocations_along(own_cluster, tmp_path):
-    node, s3, iam = serving(own_cluster)
-    narrowed = make_user(node, "narrowed", EVERYTHING)
-    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/*"))
-    create(node, tmp_path / "monday.snap")
-    iam.put_user_policy(UserName="narrowed", PolicyName="own", PolicyDocument=policy(Action="s3:ListBucket", Resource="*"))
-    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/logo"))
-    index = create(node, tmp_path / "friday.snap")["index"]
+def test_a_secret_that_a_later_backup_has_replaced_does_not_stay(own_cluster, tmp_path):
+    node, _, _ = serving(own_cluster)
+    make_user(node, "app", EVERYTHING)
+    secrets = {"monday": "the-secret-that-has-leaked", "friday": "the-secret-that-replaced-it"}
+    for day, secret in secrets.items():
+        (tmp_path / "secret").write_text(secret)
+        admin(node, "key", "create", "--user", "app", "--access-key", "app", "--secret-key-file", tmp_path / "secret")
+        index = create(node, tmp_path / f"{day}.snap")["index"]
+        admin(node, "key", "delete", "app")
+        # Keys are dated to the second.
+        time.sleep(1.1)
 
     spare, s3, _ = serving(own_cluster, security=node.cluster.security)
     for _ in range(index):
         s3.put_object(Bucket="files", Key="filler")
-    for day, is_open in (("monday", True), ("friday", False)):
-        restore(spare, tmp_path / f"{day}.snap")
-        assert (reads(spare, narrowed), raw(spare, "GET", "/files/ledger", sign=False).status == 200) == (is_open, is_open)
+    restore(spare, tmp_path / "monday.snap")
+    assert reads(spare, ("app", secrets["monday"]))
+    assert restore(spare, tmp_path / "friday.snap")["key", "app"] == "disabled"
+    admin(spare, "key", "enable", "app")
+    assert [reads(spare, ("app", secret)) for secret in secrets.values()] == [False, True]

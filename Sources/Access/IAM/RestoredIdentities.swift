@@ -22,24 +22,19 @@ package struct RestoredIdentities {
 
     private let saved: Identities
     private let running: Identities
-    private let isSavedNewer: Bool
     /// By the keys of their records.
     private var resources: [String: IAMResource] = [:]
 
     /// Nil: a record is damaged.
-    /// - Parameters:
-    ///   - isSavedNewer: the saved permissions and secrets hold, because they are the later ones. What is disabled still stays so.
-    ///   - now: in seconds since 1970.
-    package init?(
-        saved old: [String: [UInt8]], running new: [String: [UInt8]], sealing: Sealing, isSavedNewer: Bool, now: Int
-    ) {
+    /// - Parameter now: in seconds since 1970.
+    package init?(saved old: [String: [UInt8]], running new: [String: [UInt8]], sealing: Sealing, now: Int) {
         guard let saved = Identities(old), let running = Identities(new) else { return nil }
-        (self.saved, self.running, self.isSavedNewer) = (saved, running, isSavedNewer)
+        (self.saved, self.running) = (saved, running)
         var deleted: [IAMResource] = []
         for (_, resource) in saved.resources.sorted(by: { $0.key < $1.key }) {
             if let current = running.counterpart(of: resource) { merge(resource, current) } else { deleted.append(resource) }
         }
-        if !isSavedNewer { addBootstrapped(new) }
+        addBootstrapped(new)
         addReferenced()
         bringBack(deleted, now: now)
 
@@ -66,13 +61,12 @@ package struct RestoredIdentities {
 
     private mutating func merge(_ old: IAMResource, _ current: IAMResource) {
         resources[old.key] = old
-        guard isSavedNewer ? current.isBanned && !old.isBanned : mayHaveLostRight(old, current) else { return }
-        let (later, earlier) = isSavedNewer ? (old, current) : (current, old)
-        var result = later
+        guard mayHaveLostRight(old, current) else { return }
+        var result = current
         (result.id, result.accessKeys) = (old.id, old.accessKeys)
         // The running state may be the older one, after a restore of its own.
-        result.documents += earlier.documents.filter { document in
-            Call.revokingPolicyNames.contains(document.name) && !later.documents.contains { $0.name == document.name }
+        result.documents += old.documents.filter { document in
+            Call.revokingPolicyNames.contains(document.name) && !current.documents.contains { $0.name == document.name }
         }
         resources[old.key] = result
         list(result, isDisabled: result.isBanned)
@@ -118,8 +112,9 @@ package struct RestoredIdentities {
 
     private mutating func merged(_ old: AccessKey, _ current: AccessKey?, _ sealing: Sealing) -> AccessKey {
         var key = old
-        if isSavedNewer, current?.status == .active { return key }
         if let current, current.status == .active, current.userID == old.userID, current.account == old.account,
+            // The secret in a later backup of another cluster may have replaced the one that this cluster still has.
+            current.createdAt >= old.createdAt,
             sealing == .same || sealing == .unknown && current.sealedSecret == old.sealedSecret
         {
             key.sealedSecret = current.sealedSecret

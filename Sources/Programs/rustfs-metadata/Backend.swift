@@ -117,9 +117,8 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         engine.restoring?.tryKeys { [weak keys] in
             keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords().compactMap { $0 } } }
         }
-        engine.restoring?.mergeAccess {
-            IdentityMerger(masterSecrets: masterSecrets, isSameCluster: $0) { UInt64(clamping: LineLogHandler.wallClock()) }
-        }
+        engine.restoring?.mergeAccess(
+            with: IdentityMerger(masterSecrets: masterSecrets) { UInt64(clamping: LineLogHandler.wallClock()) })
         (engine as? ReplicatedEngine)?.answerKeyCalls { [weak keys] in await keys?.keyringHas(fingerprint: $0) }
     }
 

@@ -5,13 +5,12 @@ package import MetadataState
 /// Tells a restore which rights of its snapshot have been taken away since.
 package struct IdentityMerger: AccessMerger {
     private let sealer: SecretSealer
-    private let isSameCluster: Bool
     /// Milliseconds UTC.
     private let clock: @Sendable () -> UInt64
 
-    package init(masterSecrets: [String], isSameCluster: Bool, clock: @escaping @Sendable () -> UInt64) {
+    package init(masterSecrets: [String], clock: @escaping @Sendable () -> UInt64) {
         sealer = SecretSealer(masterSecrets: masterSecrets)
-        (self.isSameCluster, self.clock) = (isSameCluster, clock)
+        self.clock = clock
     }
 
     private func sealing(_ saved: AccessRecords, _ running: AccessRecords) -> RestoredIdentities.Sealing {
@@ -31,22 +30,18 @@ package struct IdentityMerger: AccessMerger {
         _ saved: AccessRecords, _ running: AccessRecords
     ) -> (changes: [AccessChange], revocations: [Revocation])? {
         let (old, new) = (saved.all, running.all)
-        // A cluster goes on from the index of the state that it was given, so its own changes come later than those in that state.
-        let isSavedNewer = !isSameCluster && saved.versions?.latest.index ?? 0 > running.versions?.latest.index ?? 0
         let identities = RestoredIdentities(
-            saved: old, running: new, sealing: sealing(saved, running), isSavedNewer: isSavedNewer, now: Int(clock() / 1000))
+            saved: old, running: new, sealing: sealing(saved, running), now: Int(clock() / 1000))
         guard let identities else { return nil }
         var changes = identities.changes.map { AccessChange(key: $0.key, value: $0.value) }
         var revocations = identities.items.map {
             Revocation($0.kind, account: $0.account, name: $0.name, $0.isDisabled ? .disabled : .kept)
         }
         for key in new.keys.sorted() where key.hasSuffix("/public-access-block") && old[key] != new[key] {
-            if isSavedNewer, old[key] != nil { continue }
             changes.append(AccessChange(key: key, value: new[key]))
             let account = AccessOwner(key).name
             revocations.append(Revocation("account", account: account, name: account, .kept))
         }
-        if isSavedNewer { return (changes, revocations) }
         changes += BootstrapRestore.changes(running: running, restored: saved).map {
             AccessChange(key: $0.key, value: $0.value)
         }

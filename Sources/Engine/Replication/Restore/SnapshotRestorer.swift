@@ -28,7 +28,7 @@ package final class SnapshotRestorer: Sendable {
         var pageBodyCount = 0
         var skipsLost = false
         var makeKeyProbe: @Sendable () -> (any KeyProbe)? = { nil }
-        var makeMerger: (@Sendable (_ isSameCluster: Bool) -> any AccessMerger)?
+        var merger: (any AccessMerger)?
         weak var engine: ReplicatedEngine?
     }
 
@@ -60,9 +60,7 @@ package final class SnapshotRestorer: Sendable {
     package func tryKeys(with make: @escaping @Sendable () -> (any KeyProbe)?) { state.withLock { $0.makeKeyProbe = make } }
 
     /// Without one, a restore leaves all users, keys and policies as they are.
-    package func mergeAccess(with make: @escaping @Sendable (_ isSameCluster: Bool) -> any AccessMerger) {
-        state.withLock { $0.makeMerger = make }
-    }
+    package func mergeAccess(with merger: any AccessMerger) { state.withLock { $0.merger = merger } }
 
     /// Of the one that began last; nil: none has.
     package var progress: RestoreProgress? { state.withLock { $0.progress } }
@@ -271,10 +269,9 @@ package final class SnapshotRestorer: Sendable {
         let status = await node.status()
         let view: EngineView
         do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
-        let isSameCluster = file.header.cluster?.id == status.cluster
-        let merger = state.withLock { $0.makeMerger }?(isSameCluster)
+        let merger = state.withLock { $0.merger }
         let kept = try await blocking(threads) { () throws(BackupError) in
-            try saved.keepAccess(of: view, isSameCluster: isSameCluster, merger: merger)
+            try saved.keepAccess(of: view, isSameCluster: file.header.cluster?.id == status.cluster, merger: merger)
         }
         let isGuarded = status.version >= ClusterVersion.safeDefaults.rawValue
         return (kept, isGuarded ? LogIndex(max(1, view.applied.index)) : .zero)

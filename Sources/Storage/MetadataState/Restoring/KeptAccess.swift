@@ -54,10 +54,6 @@ package struct KeptAccess: Sendable {
                 continue
             }
             if other.id == bucket.id, other.createdMilliseconds == bucket.createdMilliseconds { isRelated = true }
-            // Another cluster has changed them later. The positions of `keepDocument` have large offsets, and tell no order.
-            if !isSameCluster, let ours = other.documents, let theirs = bucket.documents, ours < theirs, ours.offset < 1 << 31 {
-                continue
-            }
             keep(try running.documents(of: other), over: documents, of: name, merger)
         }
         // A cluster that never had this data has revoked none of it.
