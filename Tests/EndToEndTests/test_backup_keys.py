@@ -8,7 +8,7 @@ import pytest
 from support import backups
 from support.admin import ask, rustfs_admin
 from support.clients import make_client, make_user
-from support.cluster import Cluster
+from support.cluster import Cluster, wait_until
 from support.keys import Objects, new_key
 from support.server import USERS
 
@@ -139,7 +139,7 @@ def test_a_missing_keyring_is_named(own_cluster, tmp_path):
     assert done.returncode == 1 and "keyring key 'main'" in done.stderr, done.stderr
 
 
-def test_a_node_that_starts_without_the_master_key_file_does_not_lock_it_out(own_cluster, tmp_path):
+def test_a_node_that_starts_without_the_master_key_file_does_not_lock_it_out_but_a_rotation_does(own_cluster, tmp_path):
     cluster, path = own_cluster(1), tmp_path / "file.snap"
     node, options = cluster.nodes[0], kept(tmp_path, "the-master-key-of-this-test")
     node.environment = {"RUSTFS_MASTER_KEY_FILE": str(options[1])}
@@ -149,3 +149,13 @@ def test_a_node_that_starts_without_the_master_key_file_does_not_lock_it_out(own
     make_user(cluster.start().nodes[0], "later", {"Action": "s3:GetObject"})
     backups.create(node, path)
     assert backups.inspect(path, *options)["keys"] == [{"name": "master key", "use": "2 access keys"}]
+
+    secret = cluster.security["secret"].strip('"')
+    node.environment = {"RUSTFS_MASTER_KEY_FILE": str(tmp_path / "rotating")}
+    for count, lines in enumerate(([secret, options[1].read_text()], [secret]), 1):
+        (tmp_path / "rotating").write_text("\n".join(lines))
+        assert node.stop() == 0
+        cluster.start()
+        wait_until(lambda count=count: node.log().count("decrypted with the current master key") == count, 60, node.log)
+    backups.create(node, tmp_path / "rotated.snap")
+    assert backups.run("snapshot", "inspect", "--from", tmp_path / "rotated.snap", *options).returncode == 1

@@ -92,7 +92,8 @@ package final class SecretSealer: Sendable {
     private func isUpToDate(_ record: [UInt8]) -> Bool {
         let boxes = boxes(of: record)
         // A node that lacks the key which the others put first must not take it away: the operator may keep only that one.
-        return boxes.contains { $0.keyIndex == 0 } && (boxes[0].keyIndex == nil || boxes.allSatisfy { $0.keyIndex != nil })
+        guard let first = boxes.first?.keyIndex else { return boxes.contains { $0.keyIndex == 0 } }
+        return first == 0 && boxes.allSatisfy { $0.keyIndex != nil }
     }
 
     /// The boxes of the record, and which master key opens each.
