@@ -153,7 +153,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
         case .store(let error):
             let advice = error.code == .noSpace ? " Free some space and try again." : ""
             return "the key-value store: \(error)\(advice)"
-        case .stopped: return "the server is stopping: no snapshot was made."
+        case .stopped: return "it was interrupted, or the server is stopping: no snapshot was made."
         }
     }
 

@@ -173,7 +173,7 @@ extension Provisioner {
     }
 
     private func ownNode() async -> BootstrapNode {
-        var node = BootstrapNode(id: "local", members: [])
+        var node = BootstrapNode(id: BootstrapNode.singleID, members: [])
         if let status = await (engine as? ReplicatedEngine)?.node.status() {
             node = BootstrapNode(id: "\(status.node)", members: Set(status.peers.map { "\($0.id)" }))
         }

@@ -22,6 +22,9 @@ package struct BootstrapItem: Sendable {
 
 /// The node that reads its `bootstrap` section.
 package struct BootstrapNode: Sendable {
+    /// Of a node that is no member of a cluster.
+    package static let singleID = "local"
+
     package var id: String
     /// The ids of all members of its cluster.
     package var members: Set<String>

@@ -54,6 +54,8 @@ struct BootstrapPlan {
         if let stored { record = stored } else if item.isListed { try begin() } else { return }
         let node = context.node
         let isOrphan = record.isOrphan(among: node.members)
+        // Until the members have settled, the votes of those that have left are the only sign of it.
+        if isOrphan, !item.isListed, node.hasSection, !node.isSettled { return }
         for field in Field.allCases { record[field].votes.removeAll { !node.members.contains($0.node) } }
         if !item.isListed, node.isSettled, isOrphan {
             // The last file that had it has left with its node, so this one counts as an edit of that.

@@ -22,9 +22,12 @@ extension IAMDirectory {
     /// The items that the node's section had at some time or that no member has, and that are not among `listed`.
     package func bootstrapItems(besides listed: [BootstrapItem], of node: BootstrapNode, account: String) -> [BootstrapItem] {
         let titles = Set(listed.map { $0.title.lowercased() })
-        return BootstrapRecord.all(in: records).filter {
-            $0.account == account && !titles.contains($0.item.title)
-                && ($0.record[.presence].vote(of: node.id) != nil || node.isSettled && $0.record.isOrphan(among: node.members))
+        return BootstrapRecord.all(in: records).filter { owner, item, record in
+            guard owner == account, !titles.contains(item.title) else { return false }
+            if record[.presence].vote(of: node.id) != nil { return true }
+            // A single node may lose its section as it becomes a member.
+            if !node.hasSection { return record[.presence].vote(of: BootstrapNode.singleID) != nil }
+            return node.isSettled && record.isOrphan(among: node.members)
         }.map(\.item)
     }
 
