@@ -6,9 +6,11 @@ import time
 
 import boto3
 import botocore.exceptions
+import pytest
 import requests
 from support.admin import rustfs_admin
 from support.backups import create
+from support.backups import restore as restore_offline
 from support.clients import REGION, make_client, make_user, raw
 from support.cluster import wait_until
 
@@ -179,3 +181,69 @@ def test_a_secret_that_a_later_backup_has_replaced_does_not_stay(own_cluster, tm
     assert restore(spare, tmp_path / "friday.snap")["key", "app"] == "disabled"
     admin(spare, "key", "enable", "app")
     assert [reads(spare, ("app", secret)) for secret in secrets.values()] == [False, True]
+
+
+@pytest.mark.parametrize("first", ["online", "offline"])
+def test_a_later_backup_of_the_original_brings_its_revocations_and_keeps_ours(own_cluster, tmp_path, first):
+    origin, s3, iam = serving(own_cluster)
+    keys = {name: make_user(origin, name, EVERYTHING) for name in ("same", "narrowed-there", "narrowed-here")}
+    listing = policy(Action="s3:ListBucket", Resource="*")
+    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/*"))
+    create(origin, tmp_path / "monday.snap")
+    for _ in range(30):
+        s3.put_object(Bucket="files", Key="filler")
+    iam.put_user_policy(UserName="narrowed-there", PolicyName="own", PolicyDocument=listing)
+    keys["new"] = make_user(origin, "new", EVERYTHING)
+    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/logo"))
+    create(origin, tmp_path / "friday.snap")
+
+    cluster = own_cluster(1, security=origin.cluster.security)
+    spare = cluster.nodes[0]
+    if first == "offline":
+        assert restore_offline(tmp_path / "monday.snap", spare.data).returncode == 0
+    cluster.start()
+    spare.address = "127.0.0.1", spare.s3_port
+    s3, iam = make_client(spare), make_client(spare, service="iam")
+
+    def catch_up():
+        s3.create_bucket(Bucket="filler")
+        while spare.status()["applied_index"] <= origin.status()["applied_index"]:
+            s3.put_object(Bucket="filler", Key="filler")
+
+    def allowed():
+        return [name for name in keys if reads(spare, keys[name])] + ["anybody"] * (raw(spare, "GET", "/files/ledger", sign=False).status == 200)
+
+    if first == "online":
+        catch_up()
+        restore(spare, tmp_path / "monday.snap")
+    iam.put_user_policy(UserName="narrowed-here", PolicyName="own", PolicyDocument=listing)
+    assert allowed() == ["same", "narrowed-there", "anybody"]
+    catch_up()
+    assert restore(spare, tmp_path / "friday.snap") == {("user", "narrowed-here"): "kept"}
+    assert allowed() == ["same", "new"]
+
+    # Neither an earlier backup nor one of its own is a later word of the original.
+    keys["passing"] = make_user(spare, "passing", EVERYTHING)
+    create(spare, tmp_path / "own.snap")
+    admin(spare, "user", "delete", "passing", "--force")
+    restore(spare, tmp_path / "own.snap")
+    assert allowed() == ["same", "new"]
+    restore(spare, tmp_path / "monday.snap")
+    assert allowed() == ["same"]
+    admin(spare, "metadata", "verify", "--deep")
+
+
+def test_a_replaced_secret_survives_an_earlier_and_then_a_later_backup(own_cluster, tmp_path):
+    node, _, iam = serving(own_cluster)
+    leaked = make_user(node, "app", EVERYTHING)
+    create(node, tmp_path / "monday.snap")
+    time.sleep(1.1)  # Keys are dated in whole seconds.
+    iam.delete_access_key(UserName="app", AccessKeyId=leaked[0])
+    secret = tmp_path / "secret"
+    secret.touch(0o600)
+    secret.write_text("fresh-secret")
+    admin(node, "key", "create", "--user", "app", "--access-key", leaked[0], "--secret-key-file", secret)
+    create(node, tmp_path / "friday.snap")
+    for day in ("monday", "friday"):
+        restore(node, tmp_path / f"{day}.snap")
+        assert (reads(node, leaked), reads(node, (leaked[0], "fresh-secret"))) == (False, True)

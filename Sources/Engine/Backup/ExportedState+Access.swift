@@ -6,11 +6,12 @@ package import MetadataState
 extension ExportedState {
     /// Amends the state so that it gives back no right that the running one has taken away. Blocks.
     package func keepAccess(
-        of running: EngineView, isSameCluster: Bool, merger: (any AccessMerger)?
+        of running: EngineView, restoring file: OpenedBackup, isSameCluster: Bool, merger: (any AccessMerger)?
     ) throws(BackupError) -> KeptAccess {
+        let offered = try file.inheritedAccess(in: snapshot)
         let kept = try BackupError.reading(store.makeSnapshot()) { saved throws(MetadataReadError) in
             try KeptAccess(
-                restoring: saved, over: MetadataReader(running.snapshot, tier: .all), isSameCluster: isSameCluster,
+                restoring: saved, offered, over: MetadataReader(running.snapshot, tier: .all), isSameCluster: isSameCluster,
                 merger: merger)
         }
         if kept.amendments.isEmpty { return kept }
@@ -22,5 +23,14 @@ extension ExportedState {
     /// Lets `repack` run again. Blocks.
     package func discardRepacked(_ fileSystem: any FileSystem) {
         ExportedCheckpoints.discard("\(directory)/amended", fileSystem: fileSystem)
+    }
+}
+
+extension OpenedBackup {
+    /// - Parameter state: this file's, without amendments.
+    func inheritedAccess(in state: RocksDBSnapshot) throws(BackupError) -> InheritedAccess {
+        try BackupError.reading(state) { saved throws(MetadataReadError) in
+            try InheritedAccess(from: saved, created: header.created, index: header.index)
+        }
     }
 }

@@ -48,6 +48,11 @@ struct RestoredStore: Sendable {
     ///
     /// - Returns: whether it has paused lifecycle, because the state has rules. They may be the reason for the restore.
     func finish(as lineage: OutsideID) throws(BackupError) -> Bool {
+        let inherited = try file.inheritedAccess(in: self.snapshot)
+        let amendments = try BackupError.reading(store.makeSnapshot()) { state throws(MetadataReadError) in
+            try InheritedAccess.amendments(storing: inherited, in: state)
+        }
+        try BackupError.records { () throws(MetadataStoreFailure) in try StateAmendment.apply(amendments, to: self.store) }
         let (store, snapshot) = (store, store.makeSnapshot())
         var machine = try BackupError.records { () throws(MetadataStoreFailure) in try MetadataStateMachine(loading: snapshot) }
         let transaction = store.makeTransaction()

@@ -271,7 +271,8 @@ package final class SnapshotRestorer: Sendable {
         do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
         let merger = state.withLock { $0.merger }
         let kept = try await blocking(threads) { () throws(BackupError) in
-            try saved.keepAccess(of: view, isSameCluster: file.header.cluster?.id == status.cluster, merger: merger)
+            try saved.keepAccess(
+                of: view, restoring: file, isSameCluster: file.header.cluster?.id == status.cluster, merger: merger)
         }
         let isGuarded = status.version >= ClusterVersion.safeDefaults.rawValue
         return (kept, isGuarded ? LogIndex(max(1, view.applied.index)) : .zero)

@@ -38,31 +38,42 @@ package struct KeptAccess: Sendable {
     package private(set) var amendments: [StateAmendment] = []
     package private(set) var revocations: [Revocation] = []
 
-    /// - Parameter merger: without one, all users, keys and policies stay as they are in the running state.
+    /// - Parameters:
+    ///   - offered: what the backup hands down, before any amendment.
+    ///   - merger: without one, all users, keys and policies stay as they are in the running state.
     package init<Reader: KeyValueReader>(
-        restoring saved: MetadataReader<Reader>, over running: MetadataReader<Reader>, isSameCluster: Bool,
-        merger: (any AccessMerger)?
+        restoring saved: MetadataReader<Reader>, _ offered: InheritedAccess, over running: MetadataReader<Reader>,
+        isSameCluster: Bool, merger: (any AccessMerger)?
     ) throws(MetadataReadError) {
-        let (old, new) = (try AccessRecords(saved), try AccessRecords(running))
+        var (old, new) = (try AccessRecords(saved), try AccessRecords(running))
+        _ = InheritedAccess.take(from: &old)
+        let inherited = InheritedAccess.take(from: &new)
+        let later = isSameCluster || merger == nil ? nil : inherited.flatMap(offered.following)
+        let outdated = later == nil ? nil : inherited
         var isRelated = isSameCluster || old.sharesRandomRecord(with: new) || merger?.sharesSealingKey(old, new) == true
         for name in try saved.bucketNames().values.sorted() {
             guard let bucket = try saved.bucket(named: name) else { continue }
             let documents = try saved.documents(of: bucket)
-            guard let other = try running.bucket(named: name), other.owner.canonicalID == bucket.owner.canonicalID else {
-                if documents[.policy].isEmpty, documents[.accessControlList].isEmpty { continue }
+            let other = try running.bucket(named: name).flatMap { $0.owner.canonicalID == bucket.owner.canonicalID ? $0 : nil }
+            var current = BucketDocuments()
+            if let other { current = try running.documents(of: other) }
+            outdated?.update(&current, to: documents, of: name)
+            if let other {
+                if other.id == bucket.id, other.createdMilliseconds == bucket.createdMilliseconds { isRelated = true }
+                keep(current, over: documents, of: name, merger)
+            } else if [.policy, .accessControlList].contains(where: { documents[$0] != current[$0] }) {
                 revocations.append(Revocation("bucket", account: nil, name: name, .returned))
-                continue
             }
-            if other.id == bucket.id, other.createdMilliseconds == bucket.createdMilliseconds { isRelated = true }
-            keep(try running.documents(of: other), over: documents, of: name, merger)
         }
         // A cluster that never had this data has revoked none of it.
         guard isRelated else {
-            (amendments, revocations) = ([], [])
+            (amendments, revocations) = (try InheritedAccess.amendments(storing: offered, in: saved), [])
             return
         }
+        outdated?.update(&new, to: old)
         let merged = merger?.merge(old, new) ?? old.replacing(by: new)
         amendments += merged.changes.map { .keep($0) }
+        amendments += try InheritedAccess.amendments(storing: later ?? inherited, in: saved)
         revocations = merged.revocations + revocations
     }
 
