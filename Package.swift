@@ -212,8 +212,8 @@ let package = Package(
         program(
             "Sources/Programs/rustfs-admin",
             [
-                "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration", "ProgramMain",
-                "S3Requests", "SavedFiles",
+                "AccessPolicy", "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration",
+                "ProgramMain", "S3Requests", "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
             ]),

@@ -73,7 +73,7 @@ extension Call {
         case .user, .group, .role:
             try refuse(!resource.attachedPolicies.isEmpty, "detach all policies")
             // Removing these first would revive the user's sessions until it is deleted.
-            let staying: [String] = resource.kind == .user ? Self.revokingPolicyNames : []
+            let staying: [String] = resource.kind == .user ? RevokingPolicy.names : []
             try refuse(resource.documents.contains { !staying.contains($0.name) }, "delete policies")
             try refuse(!resource.accessKeys.isEmpty, "delete access keys")
             try refuse(!resource.groups.isEmpty, "remove users from group")

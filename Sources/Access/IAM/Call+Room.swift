@@ -17,8 +17,6 @@ package struct IAMRoom: Sendable {
 extension Call {
     /// Every record keeps room for the revoking policies.
     private static let recordByteCountMax = IAMChange.valueByteCountMax - 1024
-    /// The inline policies that disable a user and that revoke sessions.
-    static let revokingPolicyNames = ["rustfs-admin.disabled", "AWSRevokeOlderSessions"]
 
     /// Whether this is one of the ways to take a right away that need room. However often they are repeated, they add less than
     /// 1 KiB to a record, so no limit has to refuse them.
@@ -28,7 +26,7 @@ extension Call {
         case .updateAccessKey: return text("Description").isEmpty
         case .setDefaultPolicyVersion: return true
         case .putUserPolicy, .putRolePolicy:
-            return Self.revokingPolicyNames.contains(text("PolicyName")) && text("PolicyDocument").utf8.count <= 256
+            return RevokingPolicy.names.contains(text("PolicyName")) && text("PolicyDocument").utf8.count <= 256
         default: return false
         }
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import TextFormats
 
 /// The users, groups, roles, policies and keys of a snapshot, changed so that nobody regains a right that was taken away since.
@@ -66,7 +67,7 @@ package struct RestoredIdentities {
         (result.id, result.accessKeys) = (old.id, old.accessKeys)
         // The running state may be the older one, after a restore of its own.
         result.documents += old.documents.filter { document in
-            Call.revokingPolicyNames.contains(document.name) && !current.documents.contains { $0.name == document.name }
+            RevokingPolicy.names.contains(document.name) && !current.documents.contains { $0.name == document.name }
         }
         resources[old.key] = result
         list(result, isDisabled: result.isBanned)
@@ -117,7 +118,7 @@ package struct RestoredIdentities {
             current.createdAt >= old.createdAt,
             sealing == .same || sealing == .unknown && current.sealedSecret == old.sealedSecret
         {
-            key.sealedSecret = current.sealedSecret
+            (key.sealedSecret, key.createdAt) = (current.sealedSecret, current.createdAt)
             key.expiresAt = [old.expiresAt, current.expiresAt].compactMap { $0 }.min()
         } else {
             key.status = .inactive
@@ -204,20 +205,14 @@ extension IAMResource {
     fileprivate var key: String { Self.key(kind, id: id, account: account) }
     fileprivate var nameKey: String { Self.nameKey(kind, name: name, account: account) }
 
-    private static let ban = Document(
-        name: Call.revokingPolicyNames[0],
-        text: #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#)
-
-    fileprivate var isBanned: Bool { documents.contains { $0.name == Self.ban.name && $0.text == Self.ban.text } }
+    fileprivate var isBanned: Bool {
+        documents.contains { $0.name == RevokingPolicy.ban.name && $0.text == RevokingPolicy.ban.text }
+    }
 
     /// As `rustfs-admin user disable` does. Its sessions stay ended however it is enabled again.
     fileprivate mutating func disable(now: Int) {
-        let time = ISODate.text(milliseconds: UInt64(now + 1) * 1000)
-        let condition = #"{"DateLessThan":{"aws:TokenIssueTime":"\#(time)"}}"#
-        let statement = #"{"Effect":"Deny","Action":"*","Resource":"*","Condition":\#(condition)}"#
-        let ending = #"{"Version":"2012-10-17","Statement":[\#(statement)]}"#
-        documents.removeAll { Call.revokingPolicyNames.contains($0.name) }
-        documents.append(Document(name: Self.ban.name, text: Self.ban.text, createdAt: now))
-        documents.append(Document(name: Call.revokingPolicyNames[1], text: ending, createdAt: now))
+        let ending = RevokingPolicy(endingSessionsBefore: ISODate.text(milliseconds: UInt64(now + 1) * 1000))
+        documents.removeAll { RevokingPolicy.names.contains($0.name) }
+        documents += [RevokingPolicy.ban, ending].map { Document(name: $0.name, text: $0.text, createdAt: now) }
     }
 }

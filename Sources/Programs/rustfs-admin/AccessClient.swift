@@ -1,3 +1,4 @@
+import AccessPolicy
 import AdminDocuments
 import Foundation
 import NIOHTTP1
@@ -31,9 +32,6 @@ struct IAMIdentity: Sendable {
 }
 
 extension AccessClient {
-    /// Of the inline policy that revokes sessions, as in AWS's console.
-    static let revocationName = "AWSRevokeOlderSessions"
-
     /// Adds a hint to the message if the node refuses the call with this code.
     func call(
         _ action: String, _ parameters: [String: String?], hint: String, if code: String
@@ -83,10 +81,8 @@ extension AccessClient {
     func endSessions(of identity: IAMIdentity) async throws(AdminFailure) -> String {
         // Sessions begin at whole seconds, and one of this second must end, too.
         let time = Date(timeIntervalSinceNow: 1).ISO8601Format()
-        let condition = #"{"DateLessThan":{"aws:TokenIssueTime":"\#(time)"}}"#
-        let statement = #"{"Effect":"Deny","Action":"*","Resource":"*","Condition":\#(condition)}"#
-        let document = #"{"Version":"2012-10-17","Statement":[\#(statement)]}"#
-        let parameters = identity.with(["PolicyName": Self.revocationName, "PolicyDocument": document])
+        let ending = RevokingPolicy(endingSessionsBefore: time)
+        let parameters = identity.with(["PolicyName": ending.name, "PolicyDocument": ending.text])
         try await call("Put\(identity.kind.rawValue)Policy", parameters)
         return time
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import AdminDocuments
 import ArgumentParser
 
@@ -93,11 +94,8 @@ struct UserInfo: AccessCommand {
     }
 }
 
-/// An inline policy that denies everything. It wins over all others, and so ends sessions as well as keys, which IAM's own way
-/// to disable keys does not.
 enum Ban {
-    static let name = "rustfs-admin.disabled"
-    static let document = #"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#
+    static let name = RevokingPolicy.ban.name
 
     /// - Parameter names: of the user's own policies.
     static func status(_ names: AccessValue) -> String { names.list.contains(.text(name)) ? "disabled" : "enabled" }
@@ -115,7 +113,7 @@ struct DisableUser: AccessCommand {
 
     func carryOut(with iam: AccessClient) async throws(AdminFailure) {
         let answer = try await iam.call(
-            "PutUserPolicy", ["UserName": name, "PolicyName": Ban.name, "PolicyDocument": Ban.document],
+            "PutUserPolicy", ["UserName": name, "PolicyName": Ban.name, "PolicyDocument": RevokingPolicy.ban.text],
             hint: "Send the command to the leader, where it takes turns with the other changes.", if: "ConcurrentModification")
         show(answer, "User \(name) is disabled.")
     }
@@ -163,7 +161,7 @@ struct DeleteUser: AccessCommand {
             for group in try await iam.list("ListGroupsForUser", "Groups", user.with()) {
                 try await iam.call("RemoveUserFromGroup", user.with(["GroupName": group["GroupName"].text]))
             }
-            try await iam.removePolicies(of: user, except: [Ban.name, AccessClient.revocationName])
+            try await iam.removePolicies(of: user, except: RevokingPolicy.names)
             do throws(AdminFailure) {
                 return show(try await iam.call("DeleteUser", user.with()), "User \(name) was deleted.")
             } catch {
