@@ -84,24 +84,21 @@ struct RestoreSnapshot: AdminCommand {
             let progress = "\(restore.phase ?? "") \(Progress.line(restore.bytesDone, of: restore.bytesTotal))"
             return ((restore, bytes), restore.state == .running ? progress : nil)
         }
-        while let known = restore.lost?.count, known < restore.lostCount ?? 0 {
-            let answer = try await node.ask(.GET, "/metadata/restores?lost_from=\(known)", seconds: 60)
-            let page = try AdminClient.decode(RestoreDocument.self, answer)
-            guard page.entry == restore.entry, let more = page.lost, !more.isEmpty else {
-                throw .unknown(
-                    "\(path) was restored, but the node has started another restore and no longer lists the lost objects.")
+        func readRest<Item>(
+            of list: WritableKeyPath<RestoreDocument, [Item]?>, _ name: String, count: Int?
+        ) async throws(AdminFailure) {
+            while let known = restore[keyPath: list]?.count, known < count ?? 0 {
+                let answer = try await node.ask(.GET, "/metadata/restores?\(name)_from=\(known)", seconds: 60)
+                let page = try AdminClient.decode(RestoreDocument.self, answer)
+                guard page.entry == restore.entry, let more = page[keyPath: list], !more.isEmpty else {
+                    throw .unknown(
+                        "\(path) was restored, but the node has started another restore and no longer lists what is \(name).")
+                }
+                restore[keyPath: list]?.append(contentsOf: more)
             }
-            restore.lost?.append(contentsOf: more)
         }
-        while let known = restore.revoked?.count, known < restore.revokedCount ?? 0 {
-            let answer = try await node.ask(.GET, "/metadata/restores?revoked_from=\(known)", seconds: 60)
-            let page = try AdminClient.decode(RestoreDocument.self, answer)
-            guard page.entry == restore.entry, let more = page.revoked, !more.isEmpty else {
-                throw .unknown(
-                    "\(path) was restored, but the node has started another restore and no longer lists what is revoked.")
-            }
-            restore.revoked?.append(contentsOf: more)
-        }
+        try await readRest(of: \.lost, "lost", count: restore.lostCount)
+        try await readRest(of: \.revoked, "revoked", count: restore.revokedCount)
         if restore.lost != nil || restore.revoked != nil { bytes = AdminJSON.encode(restore) }
         return (restore, bytes)
     }
