@@ -80,7 +80,8 @@ extension MetadataReader {
             }
             // Something follows the last item, which the page names.
             guard partial.page.count < countMax, partial.page.contentByteCount < 1 << 20 else { return }
-            last = range.delimiter.isEmpty ? nil : try scan.withObjectKey { range.commonPrefix(of: $0) }
+            if last != nil { last = nil }
+            if !range.delimiter.isEmpty { last = try scan.withObjectKey { range.commonPrefix(of: $0) } }
             if let folder = last {
                 partial.page.commonPrefixes.append(folder)
                 try scan.skip(folder: folder)
