@@ -10,6 +10,7 @@ private final class Cluster {
     /// The current one first.
     var sealingKeys = ["first"]
     var isFromRelease1 = false
+    var isSettled = false
     /// The node stops after it has written to the bucket.
     var crashes = false
     private var random: UInt64 = 1
@@ -21,7 +22,7 @@ private final class Cluster {
     @discardableResult
     func start(_ id: String = "1", _ file: [BootstrapItem]?) -> [String] {
         var node = BootstrapNode(id: id, members: members)
-        node.hasSection = file != nil
+        (node.hasSection, node.isSettled) = (file != nil, file != nil && isSettled)
         var problems: [String] = []
         for item in world.directory.bootstrapItems(besides: file ?? [], of: node, account: World.account) + (file ?? []) {
             while true {
@@ -117,6 +118,32 @@ struct BootstrapTests {
         cluster.world.now += 100
         #expect(cluster.start("1", file) == [] && cluster.world.records.values == before)
         #expect(before.filter { String(decoding: $0.value, as: UTF8.self).contains("secret-A") }.map(\.key) == ["key/app-key"])
+    }
+
+    @Test("An item goes when the nodes that had it have left, even one by one", arguments: [false, true])
+    func orphan(hasRemovedIt: Bool) throws {
+        let cluster = Cluster(["1", "2", "3"])
+        for id in hasRemovedIt ? ["1", "2", "3"] : ["1", "2"] { cluster.start(id, [user()]) }
+        cluster.start("3", [])
+        for members: Set in [["2", "3", "4"], ["3", "4", "5"]] {
+            cluster.members = members
+            for id in ["3", "4"] { cluster.start(id, []) }
+            #expect(try cluster.secret() == "secret-A")
+        }
+        cluster.isSettled = true
+        for id in ["3", "4", "5"] { cluster.start(id, []) }
+        #expect(try cluster.secret() == nil)
+    }
+
+    @Test("A single node that loses its section as it becomes a member has not removed its items")
+    func sectionLostOnJoining() throws {
+        let cluster = Cluster([])
+        cluster.start(BootstrapNode.singleID, [user()])
+        cluster.members = ["1"]
+        cluster.start("1", nil)
+        cluster.isSettled = true
+        cluster.start("1", [policy("s3:*")])
+        #expect(try cluster.secret() == "secret-A")
     }
 
     @Test("Commands stay in force when other settings are edited")

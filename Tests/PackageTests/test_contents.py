@@ -165,6 +165,7 @@ def test_configure_cluster_rejects_bad_hosts_and_never_replaces_secrets(tarball,
     assert not any(path.stat().st_mode & 0o077 for path in tmp_path.rglob("*"))
     host("openssl", "verify", "-x509_strict", "-verify_hostname", "c.test", "-CAfile", node / "ca.crt", node / "server.crt")
     host("sed", "-i", f"s|/etc/rustfs-metadata|{node}|", node / "server.yaml")
-    host("env", "-i", tarball / "bin/rustfs-metadata", "--config", node / "server.yaml", "--check-config")
+    credentials = (node / "credentials").read_text().split()
+    host("env", "-i", *credentials, tarball / "bin/rustfs-metadata", "--config", node / "server.yaml", "--check-config")
     moved = (tmp_path / "cluster").rename(tmp_path / "safe copy")
     host("bash", "-ec", '. "$1"; cd /; test -s "$RUSTFS_ADMIN_TOKEN_FILE" -a -s "$RUSTFS_ADMIN_CA_CERT"', "bash", moved / "admin.sh")
