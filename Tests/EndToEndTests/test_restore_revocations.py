@@ -178,8 +178,7 @@ def test_a_secret_that_a_later_backup_has_replaced_does_not_stay(own_cluster, tm
         s3.put_object(Bucket="files", Key="filler")
     restore(spare, tmp_path / "monday.snap")
     assert reads(spare, ("app", secrets["monday"]))
-    assert restore(spare, tmp_path / "friday.snap")["key", "app"] == "disabled"
-    admin(spare, "key", "enable", "app")
+    assert restore(spare, tmp_path / "friday.snap") == {}
     assert [reads(spare, ("app", secret)) for secret in secrets.values()] == [False, True]
 
 
@@ -188,19 +187,21 @@ def test_a_later_backup_of_the_original_brings_its_revocations_and_keeps_ours(ow
     origin, s3, iam = serving(own_cluster)
     keys = {name: make_user(origin, name, EVERYTHING) for name in ("same", "narrowed-there", "narrowed-here")}
     listing = policy(Action="s3:ListBucket", Resource="*")
-    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/*"))
+    s3.create_bucket(Bucket="site")
+    s3.put_object(Bucket="site", Key="draft")
+    s3.put_bucket_policy(Bucket="site", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::site/*"))
     create(origin, tmp_path / "monday.snap")
     for _ in range(30):
         s3.put_object(Bucket="files", Key="filler")
     iam.put_user_policy(UserName="narrowed-there", PolicyName="own", PolicyDocument=listing)
     keys["new"] = make_user(origin, "new", EVERYTHING)
-    s3.put_bucket_policy(Bucket="files", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::files/logo"))
+    s3.put_bucket_policy(Bucket="site", Policy=policy(Principal="*", Action="s3:GetObject", Resource="arn:aws:s3:::site/logo"))
     create(origin, tmp_path / "friday.snap")
 
     cluster = own_cluster(1, security=origin.cluster.security)
     spare = cluster.nodes[0]
     if first == "offline":
-        assert restore_offline(tmp_path / "monday.snap", spare.data).returncode == 0
+        assert restore_offline(tmp_path / "monday.snap", spare.data, "--config", spare.configuration_path).returncode == 0
     cluster.start()
     spare.address = "127.0.0.1", spare.s3_port
     s3, iam = make_client(spare), make_client(spare, service="iam")
@@ -211,7 +212,7 @@ def test_a_later_backup_of_the_original_brings_its_revocations_and_keeps_ours(ow
             s3.put_object(Bucket="filler", Key="filler")
 
     def allowed():
-        return [name for name in keys if reads(spare, keys[name])] + ["anybody"] * (raw(spare, "GET", "/files/ledger", sign=False).status == 200)
+        return [name for name in keys if reads(spare, keys[name])] + ["anybody"] * (raw(spare, "GET", "/site/draft", sign=False).status == 200)
 
     if first == "online":
         catch_up()
