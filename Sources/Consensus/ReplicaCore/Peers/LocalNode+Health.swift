@@ -10,6 +10,7 @@ struct OwnHealth: Sendable {
     var isMasterKeyMissing = false
     var isOutsideStoreMissing = false
     var isDiskFull = false
+    var isBodyDiskFailing = false
     /// A leader has referred to entries that this node had acknowledged, and does not have.
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
@@ -128,6 +129,7 @@ extension LocalNode {
         case .masterKey(let isMissing): peers.own.isMasterKeyMissing = isMissing
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
         case .disk(let isFull): peers.own.isDiskFull = isFull
+        case .bodyDisk(let isFailing): peers.own.isBodyDiskFailing = isFailing
         case .lacks(let found, let examined): peers.own.lacks = peers.own.lacks.subtracting(examined).union(found)
         case .lostBodies(let exist): peers.own.hasLostBodies = exist
         case .noConnection(let node): searchAddress(of: node)

@@ -17,6 +17,8 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     case outsideStoreMissing = 12
     case diskFull = 13
     case applyStalled = 14
+    case bodyDiskFailing = 15
+    case logStalled = 30
 
     /// For documents, labels of metrics, and the log.
     package var name: String {
@@ -36,6 +38,8 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .outsideStoreMissing: "outside_store_missing"
         case .diskFull: "disk_full"
         case .applyStalled: "apply_stalled"
+        case .bodyDiskFailing: "body_disk_failing"
+        case .logStalled: "log_stalled"
         }
     }
 
@@ -59,6 +63,8 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .outsideStoreMissing: "Its configuration lacks an outside store that is in use. Add the store and restart it."
         case .diskFull: "Its disk is too full for some or all writes. Delete objects, or add space."
         case .applyStalled: "It has stopped applying writes, so it sends its clients away. Check the disk of kv_path."
+        case .bodyDiskFailing: "It cannot read or write large objects. Check the disk of mx_path."
+        case .logStalled: "Writes to its Raft log do not finish. Check the disk of log_dir."
         }
     }
 
@@ -66,7 +72,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     var isOftenBrief: Bool { [.silent, .behind, .noLeader].contains(self) }
 }
 
-/// A set of problems. Other bits are kept, such as those of `Lacks`, which begin at 16.
+/// A set of problems. Other bits are kept, such as those of `Lacks`, from 16 to 29.
 package struct NodeProblems: Hashable, Sendable, ExpressibleByArrayLiteral {
     package private(set) var rawValue: UInt32
 
@@ -98,6 +104,8 @@ package enum HealthObservation: Hashable, Sendable {
     case outsideStore(isMissing: Bool)
     /// Whether one of this node's disks is too full for some writes.
     case disk(isFull: Bool)
+    /// Whether the disk of the large bodies returns errors or hangs.
+    case bodyDisk(isFailing: Bool)
     /// What this node lacks, of the things that were looked at.
     case lacks(Lacks, among: Lacks)
     /// Whether the state has bodies that a promotion has marked as lost.
