@@ -20,9 +20,7 @@ final class Healing: SimulationPart {
         for node in nodes {
             node.fileSystem.disarm()
             node.fileSystem.setAvailableByteCount(1 << 40)
-            node.isDiskFull = false
-            node.diskSlowness = 1
-            node.applierSlowness = 1
+            simulation.faults.set(nil, on: node)
             node.syncDelay = 0
             node.pausedUntil = 0
             simulation.faults.restoreClock(node)
@@ -43,6 +41,7 @@ final class Healing: SimulationPart {
         try converge()
         if !simulation.features.contains(where: { $0.replacesCalm }) { try checkCalm() }
         guard hasHealthyQuorum else { return }
+        try SicknessDrill(simulation).run()
         for feature in simulation.features { try feature.checkHealed() }
     }
 
@@ -281,7 +280,7 @@ final class Healing: SimulationPart {
         node.diskSlowness = 1
     }
 
-    /// A leader that cannot write must not lead: nobody could commit anything.
+    /// A leader that cannot write must make way, unless it is the only voter.
     private func stallLeader(_ leader: SimulatedNode) throws(InvariantViolation) {
         let term = leader.process?.replica.local.core.term
         leader.diskSlowness = 1_000_000
@@ -289,7 +288,9 @@ final class Healing: SimulationPart {
         if settings.hasBodies { clients.burst(on: leader, count: 2) }
         try simulation.run(for: 4 * Self.calmMicroseconds)
         tally.count(.stallsHarmNobody)
-        if let core = leader.process?.replica.local.core, core.role == .leader, core.term == term {
+        if let core = leader.process?.replica.local.core, core.role == .leader, core.term == term,
+            core.configuration.voters.count > 1
+        {
             throw InvariantViolation(
                 .stallsHarmNobody, "node \(leader.number) still leads term \(core.term) with a disk that stands still"
             )

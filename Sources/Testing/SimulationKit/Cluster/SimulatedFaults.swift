@@ -10,7 +10,7 @@ final class SimulatedFaults: SimulationPart {
     private static let sudden: [FaultClasses] = [
         .resets, .oneWayLoss, .partitions, .kills, .powerLoss, .stopsInsideIO, .crashStorms, .pauses, .wipedDisks, .diskErrors,
         .fullDisks, .diskStalls, .damage, .damagedSnapshots, .clockSteps, .clockFreezes, .membership, .transfers,
-        .forcedSnapshots, .damagedStores, .siteCuts, .slowDisks, .deaths,
+        .forcedSnapshots, .damagedStores, .siteCuts, .slowDisks, .deaths, .sickDisks,
     ]
 
     private(set) var faultCount = 0
@@ -44,6 +44,9 @@ final class SimulatedFaults: SimulationPart {
                 node, losing: kind == .kills ? .kill : .power, reason: kind == .kills ? "killed" : "power loss")
         case .crashStorms: try crashMany(&random)
         case .siteCuts, .slowDisks, .deaths: try simulation.sites.causeSiteFault(kind, node, &random)
+        case .sickDisks:
+            set(random.pick([.fullStore, .failingBodies]), on: node)
+            simulation.schedule(.mend(.sickness(node: node.number)), after: UInt64(random.next(in: 200_000...3_000_000)))
         case .pauses: pause(node, &random)
         case .wipedDisks: try wipe(node)
         case .damagedStores: try simulation.snapshots.damageStore(node)
@@ -188,6 +191,25 @@ final class SimulatedFaults: SimulationPart {
         }
     }
 
+    /// Nil mends all of its disks.
+    func set(_ sickness: Sickness?, on node: SimulatedNode) {
+        node.sickness = sickness
+        node.isDiskFull = sickness == .fullStore || sickness == .failingBodies
+        node.diskSlowness = sickness == .hangingLog ? 1_000_000 : 1
+        node.applierSlowness = sickness == .hangingStore ? 1_000_000 : 1
+    }
+
+    /// Tells a replica what the server's watchers would find. It notices a hang by itself.
+    func reportSickness(of node: SimulatedNode) throws(InvariantViolation) {
+        guard let process = node.process, process.reportedSickness != node.sickness else { return }
+        process.reportedSickness = node.sickness
+        let isFull = node.sickness == .fullStore
+        for observation: HealthObservation in [
+            .disk(isFull: isFull), .lacks(isFull ? .diskSpace : [], among: .diskSpace),
+            .bodyDisk(isFailing: node.sickness == .failingBodies),
+        ] where node.process === process { try simulation.feed(.observed(observation), to: node) }
+    }
+
     /// Rot, or a write that was lost or went elsewhere, in a part of the log that its headers vouch for: what lies behind may as well have
     /// been torn, and nobody could tell.
     private func damageLog(_ node: SimulatedNode, _ random: inout SeededRandom) {
@@ -223,6 +245,7 @@ final class SimulatedFaults: SimulationPart {
             nodes[number - 1].diskSlowness = 1
             nodes[number - 1].applierSlowness = 1
         case .syncDelay(let number): if !isHealing { nodes[number - 1].syncDelay = 0 }
+        case .sickness(let number): if !isHealing { set(nil, on: nodes[number - 1]) }
         case .diskSpace(let number):
             nodes[number - 1].fileSystem.setAvailableByteCount(1 << 40)
             nodes[number - 1].isDiskFull = false

@@ -48,6 +48,7 @@ final class SimulatedNode {
     var syncDelay: UInt64 = 0
     /// No body is taken.
     var isDiskFull = false
+    var sickness: Sickness?
 
     // The rest of the machine.
     var profile = MemberProfile()
@@ -104,6 +105,9 @@ final class SimulatedNode {
     func clockReading(at time: UInt64) -> ClockReading { ClockReading(nanoseconds: clock.local(at: time) * 1000) }
 }
 
+/// A fault of one of a node's three disks that lasts.
+enum Sickness: CaseIterable { case hangingLog, hangingStore, fullStore, failingBodies }
+
 /// Whether a node takes part.
 enum NodeCondition {
     case serves
@@ -152,6 +156,9 @@ final class NodeProcess {
     var timedAt: UInt64 = 0
     /// Nil unless it leads.
     var hearing: Hearing?
+
+    /// What its replica was last told about the disks.
+    var reportedSickness: Sickness?
 
     var peers: [NodeID] = []
     /// Nil in runs without bodies.

@@ -17,6 +17,10 @@ extension Simulation {
             delays.first? += UInt64(random.next(in: 0...backlog))
             delays.second? += UInt64(random.next(in: 0...backlog))
         }
+        let link = Link(from: node.number, to: receiver)
+        if let usual = delays.first, let end = network.passage(of: envelope.message, over: link, from: now + usual) {
+            delays.first = end - now
+        }
         let delivery = Delivery(
             from: node.number, to: receiver, epoch: network.epoch(node.number, receiver), isOfHealedNetwork: isHealing,
             envelope: envelope)

@@ -120,6 +120,7 @@ extension Simulation {
         if settings.faults.contains(.duplication) { weather.duplicationPerMille = random.pick([0, 10, 50]) }
         if settings.faults.contains(.reordering) { weather.reorderingPerMille = random.pick([0, 10, 100]) }
         if settings.faults.contains(.lateness) { weather.latenessPerMille = random.pick([0, 1, 5]) }
+        if settings.faults.contains(.narrowLinks) { weather.bytesPerSecond = random.pick([nil, nil, 20_000, 200_000]) }
         network.weather = weather
     }
 }

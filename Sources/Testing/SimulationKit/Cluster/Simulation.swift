@@ -268,6 +268,7 @@ package final class Simulation {
         if !isFrozen {
             trace.note(.tick, node: node.number, at: now)
             try feed(.tick, to: node)
+            try faults.reportSickness(of: node)
             for feature in features { try feature.ticked(node) }
         }
         end(node)

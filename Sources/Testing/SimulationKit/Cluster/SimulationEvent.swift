@@ -59,4 +59,5 @@ enum Repair {
     case diskSpeed(node: Int)
     case diskSpace(node: Int)
     case syncDelay(node: Int)
+    case sickness(node: Int)
 }

@@ -17,6 +17,8 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
     package static let partitions = FaultClasses(rawValue: 1 << 6)
     /// Snapshots come on connections of their own, where they may fall behind by several elections.
     package static let slowStreams = FaultClasses(rawValue: 1 << 26)
+    /// Entries, forwarded writes and snapshots wait for their turn on a link with a bandwidth.
+    package static let narrowLinks = FaultClasses(rawValue: 1 << 33)
 
     // Processes.
     package static let kills = FaultClasses(rawValue: 1 << 7)
@@ -40,6 +42,8 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
     package static let damagedBodies = FaultClasses(rawValue: 1 << 27)
     /// A store fails its checks until a snapshot has replaced it.
     package static let damagedStores = FaultClasses(rawValue: 1 << 29)
+    /// The disk of a store stays full, or that of the bodies keeps failing, for seconds.
+    package static let sickDisks = FaultClasses(rawValue: 1 << 34)
 
     // Clocks.
     package static let drift = FaultClasses(rawValue: 1 << 19)
@@ -64,7 +68,7 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
     package static let deaths = FaultClasses(rawValue: 1 << 32)
     static let withPlan: FaultClasses = [.siteCuts, .slowDisks, .deaths]
     /// With a plan the leader chooses ids and voters, and the drills need steady clocks and no damage that is still to be found.
-    static let withoutPlan: FaultClasses = [.membership, .restores, .damage, .damagedStores, .drift, .clockFreezes]
+    static let withoutPlan: FaultClasses = [.membership, .restores, .damage, .damagedStores, .drift, .clockFreezes, .sickDisks]
 
     package static let all: [(name: String, faults: FaultClasses)] = [
         ("loss", .loss), ("duplication", .duplication), ("reordering", .reordering), ("lateness", .lateness),
@@ -77,6 +81,7 @@ package struct FaultClasses: OptionSet, Hashable, Sendable {
         ("forced-snapshots", .forcedSnapshots), ("oversized-proposals", .oversizedProposals),
         ("slow-streams", .slowStreams), ("damaged-bodies", .damagedBodies), ("restores", .restores),
         ("damaged-stores", .damagedStores), ("site-cuts", .siteCuts), ("slow-disks", .slowDisks), ("deaths", .deaths),
+        ("narrow-links", .narrowLinks), ("sick-disks", .sickDisks),
     ]
 
     package static let everything = FaultClasses(all.map(\.faults))

@@ -67,6 +67,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
     case readableContentStays = 64
     case countersMatchRecount = 65
     case tenantsStayApart = 66
+    case majorityMakesProgress = 67
 
     package var title: String {
         switch self {
@@ -140,6 +141,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .readableContentStays: "neither a rename nor lifecycle gives up readable content for a lost body"
         case .countersMatchRecount: "the counters of each account and user equal a recount of their records"
         case .tenantsStayApart: "no allowance refuses a removal, and only its own scope outdates an access decision"
+        case .majorityMakesProgress: "a healthy majority serves, keeps the leases of living holders and ends the others"
         }
     }
 }

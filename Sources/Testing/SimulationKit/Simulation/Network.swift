@@ -1,3 +1,6 @@
+import Raft
+import ReplicaCore
+
 /// The links between the nodes: which are cut, and what becomes of a message.
 struct Network {
     /// How bad the weather is, in thousandths of all messages.
@@ -11,6 +14,8 @@ struct Network {
 
         /// The usual delay on the way, in microseconds.
         var delay: ClosedRange<Int> = 80...400
+        /// Of each connection for entries or snapshots. Nil: there is no limit.
+        var bytesPerSecond: UInt64?
     }
 
     /// Nodes that were ever there.
@@ -24,6 +29,30 @@ struct Network {
     private var cuts: [UInt8] = Array(repeating: 0, count: stride * stride)
     /// Grows when a connection is reset: what was on its way is lost.
     private var epochs: [UInt32] = Array(repeating: 0, count: stride * stride)
+    /// When the last message in the queue of a narrow connection has passed.
+    private var busyUntil: [Link: [PeerMessage.Lane: UInt64]] = [:]
+    /// The writes that were sent to a leader, while somebody counts them.
+    var forwarded: [SessionOperation]?
+
+    /// When the message has passed a narrow link; nil if it need not queue. Only payloads count, because a run's entries are
+    /// tiny and its heartbeats frequent.
+    mutating func passage(of message: PeerMessage, over link: Link, from start: UInt64) -> UInt64? {
+        guard let rate = weather.bytesPerSecond, message.lane != .control else { return nil }
+        var byteCount = 0
+        switch message {
+        case .raft(_, .append(let request)): byteCount = request.entries.reduce(0) { $0 + $1.payload.count }
+        case .snapshotChunk(let chunk): byteCount = chunk.bytes.count
+        case .forward(let forward):
+            for command in forward.commands {
+                byteCount += command.payload.count
+                if case .operation(let operation)? = try? Command(decoding: command.payload) { forwarded?.append(operation) }
+            }
+        default: break
+        }
+        let end = max(start, busyUntil[link]?[message.lane] ?? 0) + 1 + UInt64(byteCount) * 1_000_000 / rate
+        busyUntil[link, default: [:]][message.lane] = end
+        return end
+    }
 
     func isCut(from sender: Int, to receiver: Int) -> Bool { cuts[sender * Self.stride + receiver] > 0 }
 

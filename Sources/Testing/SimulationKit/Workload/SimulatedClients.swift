@@ -10,6 +10,8 @@ final class SimulatedClients: SimulationPart {
     static let keeperClient = 1_000
 
     var workload: Workload
+    /// How long calls wait. Nil: each draws a time.
+    var patienceMilliseconds: UInt64?
 
     init(_ simulation: Simulation, random: SeededRandom) {
         workload = Workload(clientCount: simulation.settings.clientCount, settings: simulation.settings, random: random)
@@ -74,7 +76,7 @@ final class SimulatedClients: SimulationPart {
     }
 
     private func deadline(_ node: SimulatedNode) -> ClockReading {
-        node.clockReading(at: now).adding(milliseconds: UInt64(workload.random.pick([150, 500, 1_500])))
+        node.clockReading(at: now).adding(milliseconds: patienceMilliseconds ?? UInt64(workload.random.pick([150, 500, 1_500])))
     }
 
     /// - Parameter held: a body that was uploaded for it, and who holds it.
@@ -135,6 +137,8 @@ final class SimulatedClients: SimulationPart {
         then: @escaping (Result<MetadataReply, EngineError>?) throws -> Void
     ) {
         guard node.version >= payload.neededVersion else { return simulation.soon(on: node) { try then(nil) } }
+        // As the engine does when the reserve is used up.
+        guard node.sickness != .fullStore else { return simulation.after(20...50, on: node) { try then(nil) } }
         workload.operationCount += 1
         var call = taskCall(.controlled(payload), node)
         (call.number, call.then) = (workload.operationCount, then)
