@@ -256,11 +256,13 @@ def test_keep_alives_go_on_while_the_disk_is_too_full_to_end_a_lease(start_on_sm
     live, renew = hold(store, "live"), open_stream(store)
     assert renew(live) == LONG
     dead = hold(store, "dead", 2000)
-    disk.fill(60 * MIB)
+    disk.fill(24 * MIB)
     assert failure(lambda: store.GrantLease(ttl_ms=LONG))[1] == "StorageFull"
     time.sleep(2.3)
     assert (renew(dead), renew(live)) == (0, LONG)
+    # Too little for a client's deletions, but enough for the leader's own work.
     disk.clear()
+    disk.fill(48 * MIB)
     wait_until(lambda: not exists(store, "dead"), 30, "the end of the dead lease")
 
 

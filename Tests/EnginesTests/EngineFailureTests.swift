@@ -119,6 +119,15 @@ struct EngineFailureTests {
         #expect(await code { try await engine.delete("key") } == nil)
         available.withLock { $0 = 19 }
         #expect(await code { try await engine.delete("other") } == .noSpace)
+        var removal = ChangeAccess(expected: nil, changes: [AccessChange(key: "user", value: nil)])
+        removal.priority = .revoking
+        let block = SetBucketDocument(bucket: EngineBed.bucket, kind: .publicAccessBlock, bytes: [1])
+        #expect(await code { try await engine.write(block) } == nil)
+        available.withLock { $0 = 4 }
+        #expect(await code { try await engine.write(removal) } == .noSpace)
+        available.withLock { $0 = 5 }
+        #expect(await code { try await engine.write(block) } == .noSpace)
+        #expect(await code { try await engine.write(removal) } == nil)
         available.withLock { $0 = 80 }
         try await engine.put("key", "again")
         #expect(try await engine.keys() == ["key", "other"])

@@ -374,7 +374,10 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let isDone = try await request.answering { () async throws(EngineError) -> Bool in
             try await editor.edit(recordsOf: AccessOwner(change.key), isUrgent: identity.isRoot) { records -> Edit in
                 if grounds?.hold(in: records) == false { return Edit(answer: false) }
-                return Edit(answer: true, changes: records[change.key] == change.value ? [] : [change], grounds: grounds)
+                let isStricter = block?.isStrictSuperset(of: records.publicAccessBlock(of: identity.owner) ?? []) == true
+                return Edit(
+                    answer: true, changes: records[change.key] == change.value ? [] : [change], grounds: grounds,
+                    priority: isStricter ? .revoking : .urgent)
             }
         }
         guard isDone else { throw .accessChanged }

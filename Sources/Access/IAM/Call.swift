@@ -24,6 +24,7 @@ extension IAMDirectory {
         // After each write, whatever it is, all nodes resolve the account's callers anew.
         outcome.changes.removeAll { records[$0.key] == $0.value }
         try call.checkRoom(for: outcome.changes)
+        if !outcome.changes.isEmpty { outcome.effect = call.effect(of: outcome.changes) }
         return outcome
     }
 }

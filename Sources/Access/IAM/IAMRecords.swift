@@ -31,6 +31,7 @@ package struct IAMChange: Equatable, Sendable {
 package struct IAMOutcome: Equatable, Sendable {
     package var answer: IAMValue
     package var changes: [IAMChange]
+    package var effect = IAMEffect.creates
 
     init(_ answer: IAMValue = [:], _ changes: [IAMChange] = []) {
         self.answer = answer

@@ -96,15 +96,16 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
     ) {
         let listed = items
         var (refusals, remarks): ([String], [String]) = ([], [])
-        var isMasterKeyMissing = false
+        var delay: IAMError?
         // Removed items go first, because a new one may take over a key.
         let removed = try await store.bootstrapItems(besides: listed, of: node)
         for item in removed + listed {
             do throws(IAMError) {
                 remarks += try await apply(item, of: node).map { "\(item.title): \($0)" }
             } catch {
-                if error == .masterKeyMissing {
-                    isMasterKeyMissing = true
+                // A later item may take a right away, which needs neither the master key nor space.
+                if error == .masterKeyMissing || error.code == "StorageFull" {
+                    delay = delay ?? error
                     continue
                 }
                 if error.status >= 500 || error.code == "ConcurrentModification" { throw error }
@@ -115,7 +116,7 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
             }
             context.advance()
         }
-        if isMasterKeyMissing { throw .masterKeyMissing }
+        if let delay { throw delay }
         try await store.endBootstrap(of: node)
         return (refusals, remarks)
     }
@@ -216,7 +217,8 @@ extension Provisioner {
             creation.cause = reference.cause
             return try await submit(creation, as: "CreateBucket", item.document == nil ? target : "\(target) Policy=set")
         case .setPolicy:
-            let request = SetBucketDocument(bucket: reference, kind: .policy, bytes: step.storedPolicy)
+            var request = SetBucketDocument(bucket: reference, kind: .policy, bytes: step.storedPolicy)
+            request.priority = .revoking
             return try await submit(request, as: item.document == nil ? "DeleteBucketPolicy" : "PutBucketPolicy", target)
         case .setVersioning:
             let request = SetBucketVersioning(bucket: reference, versioning: item.isVersioned ? .enabled : .suspended)

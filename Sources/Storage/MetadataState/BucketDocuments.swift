@@ -20,7 +20,7 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
     package var byteCountMax: Int { self == .lifecycle ? 3 << 19 : BucketDocuments.byteCountMax }
 
     /// Whether it has a say in who may use the bucket.
-    var affectsAccess: Bool {
+    package var affectsAccess: Bool {
         switch self {
         case .policy, .publicAccessBlock, .accessControlList, .ownershipControls: true
         case .cors, .notification, .lifecycle, .encryption, .readThrough: false

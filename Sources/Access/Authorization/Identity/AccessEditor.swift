@@ -11,6 +11,7 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         var changes: [AccessChange] = []
         /// Of the caller's right, which may rest on another account's records.
         var grounds: AccessGrounds?
+        var priority = SpacePriority.ordinary
     }
 
     /// The first of a queue loses at most once to each editor that joins it.
@@ -32,6 +33,8 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         var decided = engine.accessRecords
         var edit = await decide(decided)
         if edit.changes.isEmpty { return edit.answer }
+        // Also for joining and leaving the queue, even if nothing is left to change by then.
+        let priority = edit.priority
         // Changes of one node that share a version would only refuse each other.
         let scope: AccessOwner = engine.canStore(.accessScopes) ? owner : .cluster
         let worker = workers[scope.name]
@@ -41,7 +44,7 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         for attempt in 0..<Self.attemptCountMax {
             let hasLost = (attempt > 1 || lostTime > .seconds(1)) && scope != .cluster
             // This node has applied the change that was faster, so there is no need to ask the leader.
-            let records = try await awaitTurn(of: scope, hasLost: hasLost, lostTime: lostTime, worker)
+            let records = try await awaitTurn(of: scope, hasLost: hasLost, lostTime: lostTime, priority, worker)
             let start = ContinuousClock.now
             if attempt > 0 || records.version != decided.version {
                 decided = records
@@ -51,7 +54,7 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
             if changes.isEmpty { return edit.answer }
             var request = engine.changeAccess(changes, of: owner, in: records)
             if request.owner != nil, let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
-            if try await write(request) { return edit.answer }
+            if try await write(request, edit.changes.isEmpty ? priority : edit.priority) { return edit.answer }
             lostTime += start.duration(to: .now)
         }
         throw EngineError(.accessChanged)
@@ -59,7 +62,7 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
 
     /// - Returns: records in which the queue is empty, or has this editor first.
     private func awaitTurn(
-        of owner: AccessOwner, hasLost: Bool, lostTime: Duration, _ worker: AccountWorker
+        of owner: AccessOwner, hasLost: Bool, lostTime: Duration, _ priority: SpacePriority, _ worker: AccountWorker
     ) async throws(EngineError) -> AccessRecords {
         var seen: (version: CommitPosition?, time: ContinuousClock.Instant) = (nil, .now)
         while true {
@@ -71,10 +74,10 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
             if !queue.ids.contains(id) {
                 let ticket = EditorQueue.ticket(of: id, lostTime: lostTime)
                 var joining = ChangeAccess(expected: nil, changes: [AccessChange(key: queue.key, value: ticket)], owner: owner)
-                joining.appends = true
+                (joining.appends, joining.priority) = (true, priority)
                 try await engine.write(joining)
             } else if seen.time.duration(to: .now) > queue.patience {
-                _ = try await write(engine.changeAccess(queue.advancing, of: owner, in: records))
+                _ = try await write(engine.changeAccess(queue.advancing, of: owner, in: records), priority)
             } else {
                 await worker.pause(for: .milliseconds(2))
             }
@@ -82,7 +85,9 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
     }
 
     /// - Returns: whether the records were still as expected.
-    private func write(_ request: ChangeAccess) async throws(EngineError) -> Bool {
+    private func write(_ request: ChangeAccess, _ priority: SpacePriority) async throws(EngineError) -> Bool {
+        var request = request
+        request.priority = priority
         do throws(EngineError) { try await engine.write(request) } catch {
             guard error.code == .accessChanged else { throw error }
             return false

@@ -32,7 +32,9 @@ extension IAMStore {
         bucket: () async throws(IAMError) -> BootstrapContext.Bucket?
     ) async throws(IAMError) -> BootstrapStep {
         let owner = AccessOwner(rootAccount)
-        return try await changing(of: owner) { records async throws(IAMError) -> (BootstrapStep, [AccessChange]) in
+        // Any edit of the section may take a right away, and the operator's file bounds what they add.
+        return try await changing(of: owner, priority: .revoking) {
+            records async throws(IAMError) -> (BootstrapStep, [AccessChange]) in
             var sealing: SealingKey?
             if item.accessKey != nil {
                 do throws(S3Error) { sealing = try sealer.keyToSeal(in: records) } catch { throw IAMError(error) }
@@ -56,7 +58,7 @@ extension IAMStore {
 
     /// See `IAMDirectory.bootstrapEnd`.
     package func endBootstrap(of node: BootstrapNode) async throws(IAMError) {
-        try await changing(of: AccessOwner(rootAccount)) { records throws(IAMError) in
+        try await changing(of: AccessOwner(rootAccount), priority: .revoking) { records throws(IAMError) in
             let hasHadKeys = records[SecretSealer.recordKey] != nil
             let changes = directory(records, for: .cluster).bootstrapEnd(of: node, hasHadKeys: hasHadKeys)
             return ((), changes.map { AccessChange(key: $0.key, value: $0.value) })

@@ -38,7 +38,8 @@ extension IAMStore {
         // Neither the root user nor a change that has the account's turn queues behind the calls of users.
         var isUrgent = call.identity.isRoot
         var grounds: AccessGrounds?
-        return try await changing(of: owner, isUrgent: isUrgent) {
+        var priority = SpacePriority.ordinary
+        return try await changing(of: owner, isUrgent: isUrgent, priority: priority) {
             records async throws(IAMError) -> (IAMValue, [AccessChange]) in
             let work: @Sendable () throws(IAMError) -> Outcome = { [self] () throws(IAMError) -> Outcome in
                 try outcome(of: call, by: webIdentity, on: records)
@@ -50,14 +51,14 @@ extension IAMStore {
             } else {
                 decided = try await workers[isUrgent ? "urgent " + owner.name : owner.name].run(work)
             }
-            (isUrgent, grounds) = (true, decided.grounds)
+            (isUrgent, grounds, priority) = (true, decided.grounds, decided.priority)
             return (decided.answer, decided.changes)
         } grounds: {
             grounds
         }
     }
 
-    private typealias Outcome = (answer: IAMValue, changes: [AccessChange], grounds: AccessGrounds?)
+    private typealias Outcome = (answer: IAMValue, changes: [AccessChange], grounds: AccessGrounds?, priority: SpacePriority)
 
     private func room(of owner: AccessOwner, in records: AccessRecords) -> IAMRoom {
         let (used, total) = (records.usage[owner] ?? 0, AccessLimits.byteCountMax)
@@ -111,7 +112,18 @@ extension IAMStore {
         if let sealing, let change = try answering({ () throws(S3Error) in try sealing.get() }).change {
             changes.append(change)
         }
-        return (outcome.answer, changes, grounds)
+        return (outcome.answer, changes, grounds, spacePriority(of: outcome, on: records))
+    }
+
+    private func spacePriority(of outcome: IAMOutcome, on records: AccessRecords) -> SpacePriority {
+        switch outcome.effect {
+        case .creates: .ordinary
+        case .edits:
+            outcome.changes.map { SpacePriority(replacing: records[$0.key]?.count ?? 0, with: $0.value?.count ?? 0) }.min()
+                ?? .ordinary
+        case .restricts: .urgent
+        case .revokes: .revoking
+        }
     }
 
     /// As the newest records have them.

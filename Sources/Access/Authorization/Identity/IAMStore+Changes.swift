@@ -4,9 +4,9 @@ import MetadataState
 
 /// What is kept in the access records besides what IAM keeps there, and how any of it is changed.
 extension IAMStore {
-    /// See `AccessEditor.edit`. - Parameter grounds: of the last decision.
+    /// See `AccessEditor.edit`. `priority` and `grounds` are those of the last decision.
     func changing<Answer>(
-        of owner: AccessOwner = .cluster, isUrgent: Bool = true,
+        of owner: AccessOwner = .cluster, isUrgent: Bool = true, priority: @autoclosure () -> SpacePriority = .ordinary,
         _ decide: (AccessRecords) async throws(IAMError) -> (Answer, [AccessChange]), grounds: () -> AccessGrounds? = { nil }
     ) async throws(IAMError) -> Answer {
         typealias Edit = AccessEditor<Engine>.Edit<Result<Answer, IAMError>>
@@ -20,7 +20,7 @@ extension IAMStore {
                     if records[SecretSealer.recordKey] == nil, changes.contains(where: { $0.key == SecretSealer.recordKey }) {
                         changes.append(AccessChange(key: IAMDirectory.bootstrapUpgradeKey, value: []))
                     }
-                    return Edit(answer: .success(answer), changes: changes, grounds: grounds())
+                    return Edit(answer: .success(answer), changes: changes, grounds: grounds(), priority: priority())
                 } catch { return Edit(answer: .failure(error)) }
             }
         } catch {
@@ -53,7 +53,7 @@ extension IAMStore {
     /// - Returns: whether it did not before.
     /// - Throws: `.masterKeyMissing` if no master key of this node opens them.
     package func renewSealingKey() async throws(IAMError) -> Bool {
-        try await changing { records throws(IAMError) in
+        try await changing(priority: .revoking) { records throws(IAMError) in
             var keys = sealer.retiredKeys(in: records)
             if records[SecretSealer.recordKey] != nil {
                 do throws(S3Error) { keys.append(try sealer.keyToSeal(in: records)) } catch { throw IAMError(error) }
@@ -66,7 +66,7 @@ extension IAMStore {
     /// For a state whose master key is lost: all access keys and sessions that it has are dead from now on, and new ones can be made.
     /// The old record is kept, so that encrypted objects open again if the master key turns up.
     package func resetSealingKey() async throws(IAMError) {
-        try await changing { records throws(IAMError) in
+        try await changing(priority: .revoking) { records throws(IAMError) in
             let retired = records[SecretSealer.recordKey].map(SecretSealer.retiring)
             do throws(S3Error) { return ((), [retired, try sealer.newKey().change].compactMap { $0 }) } catch {
                 throw IAMError(error)

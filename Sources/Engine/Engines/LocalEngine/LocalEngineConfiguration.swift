@@ -19,8 +19,8 @@ package struct LocalEngineConfiguration: Sendable {
     package var bodyThreadCount = 8
     /// Becomes part of the bodies' ids; 0 for a node that is alone.
     package var nodeID: UInt16 = 0
-    /// Writes other than deletions are refused with `.noSpace` while the file system of `keyValuePath` has less than this
-    /// available, in bytes; deletions below a quarter of it, and large bodies below twice as much. The store itself stops for
+    /// Ordinary writes are refused with `.noSpace` while the file system of `keyValuePath` has less than this
+    /// available, in bytes; others by their `SpacePriority`, and large bodies below twice as much. The store itself stops for
     /// good when the disk is full under it, so it must not come to that.
     package var reservedByteCount: UInt64 = 256 << 20
     /// Milliseconds UTC.

@@ -3,8 +3,8 @@ package import NIOPosix
 
 /// Keeps the disk from running full under the store, which could not go on after that.
 ///
-/// What adds is refused while less than the reserve is available; what removes is let through down to a quarter of it, so
-/// that a full disk can be emptied. A write refused here has left no trace, and the next one may succeed.
+/// What adds is refused while less than the reserve is available. Other writes may use as much of it as their `SpacePriority`
+/// allows, so that a full disk can be emptied and rights taken away. A refused write has left no trace, and the next may succeed.
 package struct SpaceReserve: Sendable {
     private let reservedByteCount: UInt64
     /// `nil`: it cannot be told, and nothing is refused.
@@ -35,18 +35,23 @@ package struct SpaceReserve: Sendable {
     /// What is refused with the space of now.
     package struct Refusals: Sendable {
         package var adding: EngineError?
-        package var removing: EngineError?
+        fileprivate var availableByteCount: UInt64 = 0
+        fileprivate var reservedByteCount: UInt64 = 0
 
         package init() {}
+
+        package func refusal(of payload: MetadataOperation.Payload) -> EngineError? {
+            guard adding != nil else { return nil }
+            return availableByteCount < payload.spacePriority.freeByteCountMin(reserved: reservedByteCount) ? adding : nil
+        }
     }
 
     /// May block for as long as the system takes to tell.
     package var refusals: Refusals {
         var refusals = Refusals()
         guard let available = availableByteCount(), available < reservedByteCount else { return refusals }
-        let error = EngineError(.noSpace, "the disk of the key-value store has \(available) bytes left")
-        refusals.adding = error
-        if available < reservedByteCount / 4 { refusals.removing = error }
+        refusals.adding = EngineError(.noSpace, "the disk of the key-value store has \(available) bytes left")
+        (refusals.availableByteCount, refusals.reservedByteCount) = (available, reservedByteCount)
         return refusals
     }
 
@@ -55,7 +60,7 @@ package struct SpaceReserve: Sendable {
         let refusals = refusals
         guard refusals.adding != nil else { return batch }
         return batch.filter { write in
-            guard let error = write.operation.payload.onlyRemoves ? refusals.removing : refusals.adding else { return true }
+            guard let error = refusals.refusal(of: write.operation.payload) else { return true }
             refuse(write, error)
             return false
         }

@@ -75,6 +75,6 @@ final class SpaceWatch: Sendable {
     /// - Throws: `.noSpace`.
     func admit(_ payload: MetadataOperation.Payload) throws(EngineError) {
         let refusals = refusals.withLock { $0 }
-        if let error = payload.onlyRemoves ? refusals.removing : refusals.adding { throw error }
+        if let error = refusals.refusal(of: payload) { throw error }
     }
 }

@@ -45,7 +45,7 @@ extension S3Operations {
             bucket = BucketReference(name: bucket.name, requiredOwner: caller)
             bucket.ignoresDocuments = true
         }
-        try await engine.write(SetBucketDocument(bucket: bucket, kind: .policy, bytes: []), for: request.facts)
+        try await store(SetBucketDocument(bucket: bucket, kind: .policy, bytes: []), request)
         return HTTPResponse(status: .noContent, headers: [:])
     }
 
@@ -166,9 +166,31 @@ extension S3Operations {
     func store(
         _ kind: BucketDocumentKind, _ bytes: [UInt8], _ request: S3Request, status: HTTPResponseStatus
     ) async throws(S3Error) -> HTTPResponse {
-        let change = SetBucketDocument(bucket: try request.bucketReference(), kind: kind, bytes: bytes)
-        try await engine.write(change, for: request.facts)
+        try await store(SetBucketDocument(bucket: try request.bucketReference(), kind: kind, bytes: bytes), request)
         return HTTPResponse(status: status, headers: [:])
+    }
+
+    /// Only on a full disk does it matter what a change of rights replaces.
+    private func store(_ change: SetBucketDocument, _ request: S3Request) async throws(S3Error) {
+        try await request.answering { () async throws(EngineError) in
+            do throws(EngineError) { try await engine.write(change) } catch {
+                guard error.code == .noSpace, change.kind.affectsAccess else { throw error }
+                let old = try await engine.getBucketDocuments(change.bucket, read: .linearizable)[change.kind]
+                var change = change
+                change.priority =
+                    change.revokes(old) ? .revoking : SpacePriority(replacing: old.count, with: change.bytes.count)
+                try await engine.write(change)
+            }
+        }
+    }
+}
+
+extension SetBucketDocument {
+    /// See `SpacePriority.revoking`.
+    fileprivate func revokes(_ old: [UInt8]) -> Bool {
+        guard kind == .publicAccessBlock else { return bytes.isEmpty && !old.isEmpty }
+        let (before, after) = (try? PublicAccessBlock(stored: old), try? PublicAccessBlock(stored: bytes))
+        return after?.isStrictSuperset(of: before ?? []) == true
     }
 }
 

@@ -134,11 +134,12 @@ extension MetadataOperation.Payload {
         }
     }
 
-    /// Takes nothing but what a delete marker or a log record needs.
-    package var onlyRemoves: Bool {
+    /// The lowest among its changes. A check that only guards them does not count.
+    package var spacePriority: SpacePriority {
         switch self {
-        case .change(let change): change.traits.onlyRemoves
-        case .batchOps(let changes), .transaction(let changes): changes.allSatisfy(\.traits.onlyRemoves)
+        case .change(let change): change.traits.priority
+        case .batchOps(let changes), .transaction(let changes):
+            changes.lazy.filter { $0.opType != .checkObject }.map(\.traits.priority).min() ?? .removing
         }
     }
 

@@ -57,22 +57,22 @@ struct OperationTraits {
     private(set) var storedBody: StoredBody?
     private(set) var inlineByteCount = 0
     let approximateByteCount: Int
-    let onlyRemoves: Bool
+    let priority: SpacePriority
     let positionCount: UInt32
 
     /// - Parameters:
     ///   - neededVersion: the first cluster version whose members can apply the request. Older members would stop on it.
     ///   - body: the body that the request brings along, which may raise the needed version.
     ///   - extraByteCount: the size of the other fields that can be large.
-    ///   - onlyRemoves: whether it is still accepted when the disk is nearly full.
+    ///   - priority: how long it is still accepted as the disk fills.
     ///   - positionCount: the places that it takes in the order of all changes. A rename makes one object and removes another.
     @inline(__always)
     init(
         _ type: OperationType, needs neededVersion: ClusterVersion, body: VersionBody?, extraByteCount: Int,
-        onlyRemoves: Bool = false, positionCount: UInt32 = 1
+        priority: SpacePriority = .ordinary, positionCount: UInt32 = 1
     ) {
-        (self.type, self.neededVersion, self.onlyRemoves, self.positionCount) = (
-            type, neededVersion, onlyRemoves, positionCount
+        (self.type, self.neededVersion, self.priority, self.positionCount) = (
+            type, neededVersion, priority, positionCount
         )
         switch body {
         case nil: break

@@ -12,7 +12,7 @@ extension AbortMultipartUpload: LoggedRequest {
     var targetBucket: BucketReference? { upload.bucket }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.abortMultipartUpload, needs: .first, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.abortMultipartUpload, needs: .first, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(upload) }

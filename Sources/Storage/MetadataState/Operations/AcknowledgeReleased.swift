@@ -20,7 +20,8 @@ extension AcknowledgeReleased: LoggedRequest {
     var targetBucket: BucketReference? { account.isEmpty ? bucket : nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.acknowledgeReleased, needs: .coordination, body: nil, extraByteCount: 8 * ids.count, onlyRemoves: true)
+        OperationTraits(
+            .acknowledgeReleased, needs: .coordination, body: nil, extraByteCount: 8 * ids.count, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

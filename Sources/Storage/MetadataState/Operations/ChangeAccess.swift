@@ -10,6 +10,7 @@ package struct ChangeAccess: Hashable, Sendable {
     package var appends = false
     /// It travels as the operation's (`MetadataOperation.cause`).
     package var cause: ChangeCause?
+    package var priority = SpacePriority.ordinary
 
     package init(expected: CommitPosition?, changes: [AccessChange], owner: AccessOwner? = nil) {
         self.owner = owner
@@ -27,7 +28,8 @@ extension ChangeAccess: LoggedRequest {
     var traits: OperationTraits {
         let byteCount = changes.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.count ?? 0) }
         return OperationTraits(
-            .changeAccess, needs: owner == nil ? .accessRecords : .tenants, body: nil, extraByteCount: byteCount)
+            .changeAccess, needs: owner == nil ? .accessRecords : .tenants, body: nil, extraByteCount: byteCount,
+            priority: priority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -24,7 +24,7 @@ extension CheckEmpty: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.checkEmpty, needs: .storeCalls, body: nil, extraByteCount: prefix.count, onlyRemoves: true)
+        OperationTraits(.checkEmpty, needs: .storeCalls, body: nil, extraByteCount: prefix.count, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

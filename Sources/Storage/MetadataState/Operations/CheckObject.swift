@@ -31,7 +31,7 @@ extension CheckObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(.checkObject, needs: .changeFeed, body: nil, extraByteCount: 0, onlyRemoves: true).under(conditions)
+        OperationTraits(.checkObject, needs: .changeFeed, body: nil, extraByteCount: 0, priority: .removing).under(conditions)
     }
 
     func encode(to encoder: inout OperationEncoder) {

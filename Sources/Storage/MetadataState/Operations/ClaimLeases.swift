@@ -10,7 +10,7 @@ extension ClaimLeases: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.claimLeases, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.claimLeases, needs: .coordination, body: nil, extraByteCount: 0, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) {}

@@ -16,7 +16,9 @@ extension CountMetadata: LoggedRequest {
     package var change: MetadataChange { .countMetadata(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits { OperationTraits(.countMetadata, needs: .tenants, body: nil, extraByteCount: 0) }
+    var traits: OperationTraits {
+        OperationTraits(.countMetadata, needs: .tenants, body: nil, extraByteCount: 0, priority: .urgent)
+    }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(quotaKey.span)

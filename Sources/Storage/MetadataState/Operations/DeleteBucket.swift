@@ -13,7 +13,7 @@ extension DeleteBucket: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.deleteBucket, needs: .first, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.deleteBucket, needs: .first, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(bucket) }

@@ -30,7 +30,7 @@ extension DeleteObject: LoggedRequest {
     var traits: OperationTraits {
         OperationTraits(
             release == nil ? .deleteObject : .deleteWithRelease, needs: release == nil ? .first : .controls, body: nil,
-            extraByteCount: 0, onlyRemoves: true
+            extraByteCount: 0, priority: .removing
         ).under(conditions)
     }
 

@@ -62,7 +62,7 @@ extension ExpireObjects: LoggedRequest {
         OperationTraits(
             .expireObjects, needs: items.contains { $0.kind == .transition } ? .outsideStores : .controls, body: nil,
             extraByteCount: items.reduce(0) { $0 + 48 + $1.key.bytes.count },
-            onlyRemoves: true, positionCount: UInt32(max(1, items.count)))
+            priority: .removing, positionCount: UInt32(max(1, items.count)))
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -17,7 +17,7 @@ extension FenceRequest: LoggedRequest {
         let isOwned = attempt.account != nil
         return OperationTraits(
             isOwned ? .fenceOwnedRequest : .fenceRequest, needs: isOwned ? .tenants : .coordination, body: nil,
-            extraByteCount: 0, onlyRemoves: true)
+            extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -15,7 +15,7 @@ extension ForgetRequests: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         OperationTraits(
-            .forgetRequests, needs: .coordination, body: nil, extraByteCount: 32 * requests.count, onlyRemoves: true)
+            .forgetRequests, needs: .coordination, body: nil, extraByteCount: 32 * requests.count, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -25,7 +25,7 @@ extension KeepLeases: LoggedRequest {
     var traits: OperationTraits {
         OperationTraits(
             .keepLeases, needs: .coordination, body: nil, extraByteCount: 8 * (confirmed.count + expired.count),
-            onlyRemoves: true, positionCount: 2 * UInt32(LeaseLimits.objectCountMax))
+            priority: .urgent, positionCount: 2 * UInt32(LeaseLimits.objectCountMax))
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -12,7 +12,7 @@ extension MarkTime: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.markTime, needs: .controls, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.markTime, needs: .controls, body: nil, extraByteCount: 0, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(record: mark) }

@@ -12,7 +12,7 @@ extension PauseLifecycle: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.pauseLifecycle, needs: .controls, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.pauseLifecycle, needs: .controls, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(isPaused) }

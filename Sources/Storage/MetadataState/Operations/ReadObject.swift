@@ -22,7 +22,8 @@ extension ReadObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(.readObject, needs: .coordination, body: nil, extraByteCount: 0, onlyRemoves: !withBody)
+        OperationTraits(
+            .readObject, needs: .coordination, body: nil, extraByteCount: 0, priority: withBody ? .ordinary : .removing)
     }
 
     package static func unwrap(_ reply: MetadataReply) -> ReadResult? {

@@ -4,6 +4,8 @@ package struct SetBucketDocument: Hashable, Sendable {
     package var kind: BucketDocumentKind
     /// At most `kind.byteCountMax`. Empty: the bucket has none from now on.
     package var bytes: [UInt8]
+    /// Set by a caller that knows more about the change than its bytes tell.
+    package var priority: SpacePriority?
 
     package init(bucket: BucketReference, kind: BucketDocumentKind, bytes: [UInt8]) {
         self.bucket = bucket
@@ -25,11 +27,16 @@ extension SetBucketDocument: LoggedRequest {
         return .outsideStores
     }
 
-    var traits: OperationTraits {
+    private var defaultPriority: SpacePriority {
+        if kind.affectsAccess { return SpacePriority(replacing: 0, with: bytes.count) }
         // Lifecycle rules are a way out of a full disk.
+        return kind == .lifecycle || kind == .readThrough || bytes.isEmpty ? .removing : .ordinary
+    }
+
+    var traits: OperationTraits {
         OperationTraits(
             .setBucketDocument, needs: neededVersion, body: nil, extraByteCount: bytes.count,
-            onlyRemoves: kind == .lifecycle)
+            priority: priority ?? defaultPriority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

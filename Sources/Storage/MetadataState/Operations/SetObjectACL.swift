@@ -31,7 +31,11 @@ extension SetObjectACL: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(.setObjectACL, needs: .accessControlLists, body: nil, extraByteCount: accessControlList.utf8.count)
+        // There is no bound on the number of objects, so even a little growth adds up.
+        let byteCount = accessControlList.utf8.count
+        return OperationTraits(
+            .setObjectACL, needs: .accessControlLists, body: nil, extraByteCount: byteCount,
+            priority: byteCount > expected.utf8.count ? .growing : .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -45,7 +45,7 @@ extension SetQuota: LoggedRequest {
         let type: OperationType =
             !kept.isEmpty ? .amendQuota : quota.metadataByteCountMax == nil ? .setQuota : .setQuotaWithAllowance
         return OperationTraits(
-            type, needs: type == .setQuota ? .controls : .tenants, body: nil, extraByteCount: 0, onlyRemoves: true)
+            type, needs: type == .setQuota ? .controls : .tenants, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

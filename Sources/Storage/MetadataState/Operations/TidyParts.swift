@@ -15,8 +15,8 @@ extension TidyParts: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        let onlyRemoves = if case .run = self { true } else { false }
-        return OperationTraits(.tidyParts, needs: .tenants, body: nil, extraByteCount: 1024, onlyRemoves: onlyRemoves)
+        let priority: SpacePriority = if case .run = self { .urgent } else { .growing }
+        return OperationTraits(.tidyParts, needs: .tenants, body: nil, extraByteCount: 1024, priority: priority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

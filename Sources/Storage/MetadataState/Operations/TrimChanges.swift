@@ -12,7 +12,7 @@ extension TrimChanges: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.trimChanges, needs: .changeFeed, body: nil, extraByteCount: 0, onlyRemoves: true)
+        OperationTraits(.trimChanges, needs: .changeFeed, body: nil, extraByteCount: 0, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(position) }
