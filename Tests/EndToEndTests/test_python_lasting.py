@@ -318,7 +318,7 @@ def test_transfers_that_wait_for_their_check_hold_up_no_other_call(scripted, poo
         check = learned._check
 
         def wait_for_room(channel, timeout):
-            if channel is learned._transfers:
+            if channel in learned._transfers:
                 waits.set()
                 has_room.wait()
             check(channel, timeout)

@@ -15,6 +15,7 @@ import grpc
 from google.protobuf.message import Message
 
 from ._clock import Alarms, now, until
+from ._connection import LOOKUP_SECONDS, Connection
 from ._generated import metadata_pb2 as m
 from .credentials import Headers, Keys
 from .errors import OutcomeUnknown, Unauthenticated, Unavailable, error_of
@@ -32,9 +33,9 @@ _LATE = "The node did not answer in time."
 _UNCHECKED_COUNT_MAX = 32
 
 
-def _channel(
+def _connection(
     endpoint: str, credentials: grpc.ChannelCredentials | None, is_learned: bool, connect_seconds: float, silence_seconds: float
-) -> grpc.Channel:
+) -> Connection:
     options = [
         # A node that is merely slow still answers pings. They go on while a stream only receives.
         ("grpc.keepalive_time_ms", int(silence_seconds * 1000 / 3)),
@@ -45,13 +46,22 @@ def _channel(
         ("grpc.initial_reconnect_backoff_ms", 100),
         ("grpc.min_reconnect_backoff_ms", int(connect_seconds * 1000)),
         ("grpc.max_reconnect_backoff_ms", int(min(connect_seconds, 3) * 1000)),
+        ("grpc.dns_min_time_between_resolutions_ms", int(LOOKUP_SECONDS * 1000)),
         # A page of changes may have more than the usual 4 MiB.
         ("grpc.max_receive_message_length", 64 << 20),
         ("grpc.use_local_subchannel_pool", 1),
         # gRPC's own retry would move a call to a connection that was not checked.
         ("grpc.enable_retries", int(not is_learned)),
     ]
-    return grpc.secure_channel(endpoint, credentials, options) if credentials else grpc.insecure_channel(endpoint, options)
+    if credentials:
+        return Connection(endpoint, partial(grpc.secure_channel, endpoint, credentials, options))
+    return Connection(endpoint, partial(grpc.insecure_channel, endpoint, options))
+
+
+def _keeping(channel: grpc.Channel, call: Any) -> Any:
+    """Makes the call refer to its channel until it ends."""
+    call.add_callback(lambda: channel)
+    return call
 
 
 class _Progress:
@@ -85,14 +95,14 @@ class Node:
         # The cluster that all calls name, once it is known. A client that moves to another one makes new nodes.
         self.cluster_id, self.is_learned = cluster_id, is_learned
         # One for each connection, so that transfers that wait for room cannot hold up a keep-alive.
-        self._unchecked: dict[grpc.Channel, threading.Semaphore] = {}
-        connect = partial(_channel, endpoint, credentials, is_learned, failover_timeout * 2 / 3)
-        self._channel = connect(failover_timeout)
+        self._unchecked: weakref.WeakKeyDictionary[grpc.Channel, threading.Semaphore] = weakref.WeakKeyDictionary()
+        connect = partial(_connection, endpoint, credentials, is_learned, failover_timeout * 2 / 3)
+        self._calls = connect(failover_timeout)
         # For writes without a request id. Pings give up after five sixths of the time.
         self._patient = connect(failover_timeout * _PATIENCE * 6 / 5)
         # A connection has a limited number of calls. Watches must not use up those that a release or a keep-alive needs.
-        self._connect: Callable[[], grpc.Channel] = lambda: connect(failover_timeout)
-        self._watches: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
+        self._connect: Callable[[], Connection] = lambda: connect(failover_timeout)
+        self._watches: dict[Connection, weakref.WeakSet[Any]] = {}
         self._lock = threading.Lock()
         self.is_closed = False
         # On a slow link, a ping waits behind the data. Transfers get patient pings, and `_supervise` notices a frozen node for them.
@@ -147,7 +157,7 @@ class Node:
     def _check(self, channel: Any, timeout: float) -> None:
         ask = channel.unary_unary(_path("GetFeatures"), _serialize, m.GetFeaturesResponse.FromString)
         try:
-            if channel is self._transfers:
+            if channel in self._transfers:
                 # On a slow link, the check waits behind other transfers.
                 check = ask.future(m.GetFeaturesRequest(), timeout, self._keys.headers)
                 self._supervise(check, _Progress())
@@ -170,7 +180,7 @@ class Node:
     def unary_with_level(
         self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()
     ) -> tuple[Answer, str | None]:
-        channel = self._channel if is_read or headers else self._patient
+        channel = (self._calls if is_read or headers else self._patient).channel()
         try:
             if self.is_learned:
                 method: Any = channel.stream_unary(_path(name), _serialize, answer.FromString)
@@ -190,9 +200,10 @@ class Node:
         patience: float, deadline: float,
     ) -> Answer:
         """`patience`: how long the node may take to accept the next piece, or to answer."""
-        method: Any = self._transfers.stream_unary(_path(name), _serialize, answer.FromString)
+        channel = self._transfers.channel()
+        method: Any = channel.stream_unary(_path(name), _serialize, answer.FromString)
         progress = _Progress(repeatable_seconds)
-        call = self._start(self._transfers, method.future, progress.feed(requests), headers, min(patience, until(deadline)))
+        call = self._start(channel, method.future, progress.feed(requests), headers, min(patience, until(deadline)))
         progress.heard = now()
         try:
             self._supervise(call, progress)
@@ -213,21 +224,24 @@ class Node:
         """Returns when the first answer is there."""
         deadline = now() + timeout
 
-        def start(channel: Any) -> Any:
+        def start(connection: Connection) -> Any:
+            channel: Any = connection.channel()
             if self.is_learned:
-                return self._start(channel, channel.stream_stream(_path(name), _serialize, answer.FromString), iter([request]), (), timeout)
-            return channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._headers())
+                call = self._start(channel, channel.stream_stream(_path(name), _serialize, answer.FromString), iter([request]), (), timeout)
+            else:
+                call = channel.unary_stream(_path(name), _serialize, answer.FromString)(request, metadata=self._headers())
+            return _keeping(channel, call)
 
         if isinstance(request, m.WatchRequest):
             # This holds the watch's place on the connection while it starts.
             place: Future[None] = Future()
             with self._lock:
-                channel = self._watch_channel()
-                self._watches[channel].add(place)
+                connection = self._watch_connection()
+                self._watches[connection].add(place)
             try:
-                call = start(channel)
+                call = start(connection)
                 with self._lock:
-                    self._watches[channel].add(call)
+                    self._watches[connection].add(call)
             finally:
                 place.cancel()
             # A node that is cut off from its cluster may answer pings, but stops reporting progress.
@@ -239,20 +253,22 @@ class Node:
             progress.repeatable_until = 0  # No other node can continue a listing.
         return answers
 
-    def _watch_channel(self) -> grpc.Channel:
+    def _watch_connection(self) -> Connection:
         if self.is_closed:
             raise ValueError("The client is closed.")
-        for channel, calls in self._watches.items():
+        for connection, calls in self._watches.items():
             if sum(not call.done() for call in calls) < _WATCH_COUNT_MAX_PER_CONNECTION:
-                return channel
-        channel = self._connect()
-        self._watches[channel] = weakref.WeakSet()
-        return channel
+                return connection
+        connection = self._connect()
+        self._watches[connection] = weakref.WeakSet()
+        return connection
 
     def keep_alive(self, requests: Iterator[m.KeepAliveRequest], timeout: float | None = None) -> Any:
         """Returns gRPC's call, without waiting for its first answer."""
-        method: Any = self._channel.stream_stream(_path("KeepAlive"), _serialize, m.KeepAliveResponse.FromString)
-        return self._start(self._channel, partial(method, timeout=timeout), requests, (), math.inf if timeout is None else timeout)
+        channel = self._calls.channel()
+        method: Any = channel.stream_stream(_path("KeepAlive"), _serialize, m.KeepAliveResponse.FromString)
+        call = self._start(channel, partial(method, timeout=timeout), requests, (), math.inf if timeout is None else timeout)
+        return _keeping(channel, call)
 
     def _supervise(self, call: Any, progress: _Progress) -> None:
         """Cancels a transfer that has stalled, if the node also stops answering on the other connection."""
@@ -279,7 +295,8 @@ class Node:
             return error.code() is grpc.StatusCode.UNIMPLEMENTED
 
     def _health(self) -> bytes:
-        check: Any = self._channel.unary_unary("/grpc.health.v1.Health/Check")
+        channel = self._calls.channel()
+        check: Any = channel.unary_unary("/grpc.health.v1.Health/Check")
         return bytes(check(b"", timeout=self._failover_timeout / 2))
 
     def _is_silent(self, was_silent: bool) -> bool:
@@ -298,8 +315,8 @@ class Node:
     def close(self) -> None:
         with self._lock:
             self.is_closed = True
-        for channel in (self._channel, self._patient, self._transfers, *self._watches):
-            channel.close()
+        for connection in (self._calls, self._patient, self._transfers, *self._watches):
+            connection.close()
 
 
 def _path(name: str) -> str:

@@ -24,7 +24,7 @@ from .errors import (
     AlreadyExists, InvalidRequest, InvalidState, MetadataError, NotFound, OutcomeUnknown, PreconditionFailed, Unauthenticated, Unavailable,
     Unsupported)
 
-_PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 0.05, 1.0
+_PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 0.05, 0.7
 # The cluster remembers a request id long enough for a retry that begins within this time.
 RETRY_SECONDS_MAX = 300
 # How long plain writes rely on the answer that the cluster has no request ids.
