@@ -1,7 +1,7 @@
 import AdminDocuments
+import Dispatch
 package import Engines
 import Glibc
-import NIOPosix
 import Replication
 import ServerSettings
 import Synchronization
@@ -9,10 +9,14 @@ package import Telemetry
 
 /// The free space of a node's file systems. Pages show the last measurement, so that they answer while a disk hangs.
 package final class DiskWatch: Sendable {
+    private typealias Measurement = (fileSystem: [UInt64], disk: DiskDocument)
+
     private let directories: [(name: String, path: String)]
     private let reservedBytes: UInt64
     private let cluster: ReplicatedEngine?
-    private let latest = Mutex<[DiskDocument]>([])
+    /// Both by the directory's name.
+    private let latest = Mutex<[String: Measurement]>([:])
+    private let pending = Mutex<Set<String>>([])
 
     init(_ configuration: ServerConfiguration, cluster: ReplicatedEngine?) {
         let local = configuration.metadata.local
@@ -25,7 +29,11 @@ package final class DiskWatch: Sendable {
         reservedBytes = UInt64(configuration.storage.reservedBytes)
     }
 
-    var documents: [DiskDocument] { latest.withLock { $0 } }
+    var documents: [DiskDocument] {
+        let found = latest.withLock { $0 }
+        var seen: Set<[UInt64]> = []
+        return directories.compactMap { found[$0.name] }.filter { seen.insert($0.fileSystem).inserted }.map { $0.disk }
+    }
 
     package var worker: Worker {
         Worker("disk-space", WorkerSchedule(every: .seconds(1))) { [self] _ in
@@ -34,10 +42,20 @@ package final class DiskWatch: Sendable {
         }
     }
 
+    /// Each directory is measured on a thread of its own, so a disk that hangs holds up neither the others nor a shared pool.
     package func refresh() async {
-        guard let disks = await NIOThreadPool.singleton.runBlocking({ self.measure() }) else { return }
-        latest.withLock { $0 = disks }
-        cluster?.node.report(isDiskFull: disks.contains { $0.state == .full })
+        let group = DispatchGroup()
+        for (name, path) in directories where pending.withLock({ $0.insert(name).inserted }) {
+            DispatchQueue(label: "disk-space").async(group: group) { [self] in
+                let found = measure(name, at: path)
+                latest.withLock { $0[name] = found }
+                pending.withLock { _ = $0.remove(name) }
+            }
+        }
+        let limit = Task { _ = try? await Task.sleep(for: .seconds(1)) }
+        group.notify(queue: .global()) { limit.cancel() }
+        await limit.value
+        cluster?.node.report(isDiskFull: documents.contains { $0.state == .full })
     }
 
     package var samples: [MetricSample] {
@@ -53,19 +71,15 @@ package final class DiskWatch: Sendable {
         }
     }
 
-    /// Blocks. Leaves out a file system that reports no size.
-    private func measure() -> [DiskDocument] {
-        var seen: Set<[UInt64]> = []
-        return directories.compactMap { name, path -> DiskDocument? in
-            var (file, system) = (stat(), statvfs())
-            guard unsafe stat(path, &file) == 0, unsafe statvfs(path, &system) == 0, system.f_blocks > 0 else { return nil }
-            // With project quotas, directories of one device have sizes of their own.
-            guard seen.insert([UInt64(file.st_dev), UInt64(system.f_blocks)]).inserted else { return nil }
-            func bytes(_ blocks: UInt) -> UInt64 { UInt64(clamping: UInt128(blocks) * UInt128(system.f_frsize)) }
-            var disk = DiskDocument(
-                name: name, freeBytes: bytes(system.f_bavail), totalBytes: bytes(system.f_blocks), reservedBytes: reservedBytes)
-            disk.noteInodes(free: UInt64(system.f_favail), total: UInt64(system.f_files))
-            return disk
-        }
+    /// Blocks. Nil for a file system that reports no size.
+    private func measure(_ name: String, at path: String) -> Measurement? {
+        var (file, system) = (stat(), statvfs())
+        guard unsafe stat(path, &file) == 0, unsafe statvfs(path, &system) == 0, system.f_blocks > 0 else { return nil }
+        func bytes(_ blocks: UInt) -> UInt64 { UInt64(clamping: UInt128(blocks) * UInt128(system.f_frsize)) }
+        var disk = DiskDocument(
+            name: name, freeBytes: bytes(system.f_bavail), totalBytes: bytes(system.f_blocks), reservedBytes: reservedBytes)
+        disk.noteInodes(free: UInt64(system.f_favail), total: UInt64(system.f_files))
+        // With project quotas, directories of one device have sizes of their own.
+        return ([UInt64(file.st_dev), UInt64(system.f_blocks)], disk)
     }
 }
