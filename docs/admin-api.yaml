@@ -1774,6 +1774,7 @@ components:
             unnamed: { type: integer, minimum: 0 }
             lost: { type: integer, description: "Lost in a promotion. Absent if there are none." }
             held: { type: integer, minimum: 0 }
+            disk_failing: { type: boolean, description: "Present on a single node while the disk of mx_path returns errors or hangs." }
             repaired: { type: integer, minimum: 0 }
             repaired_bytes: { type: integer, minimum: 0 }
             damaged_blocks: { type: integer, minimum: 0 }

@@ -164,8 +164,9 @@ extension BodyExchange {
     // MARK: Serving
 
     func serve(_ request: UInt64, _ id: BodyID, _ offset: UInt64, _ byteCount: UInt32, to peer: NodeID) {
-        guard served.count < settings.servedCountMax else {
-            send(.readFailed(request: request, .busy), to: peer)
+        let isStuck = store.diskHealth.isStuck
+        guard !isStuck, served.count < settings.servedCountMax else {
+            send(.readFailed(request: request, isStuck ? .storage : .busy), to: peer)
             return flush()
         }
         served.count += 1

@@ -72,6 +72,11 @@ extension BodyExchange {
 
     func open(_ key: BodyReceptionKey, _ id: BodyID) {
         guard receptions[key] == nil else { return }
+        // Otherwise each upload would wait for this node, and leave a window of bytes in its memory.
+        guard !store.diskHealth.isStuck else {
+            send(.failed(key.stream, .storage), to: key.sender)
+            return flush()
+        }
         guard receptions.count(where: { $0.key.sender == key.sender }) < settings.receptionCountMax else {
             send(.failed(key.stream, .busy), to: key.sender)
             return flush()

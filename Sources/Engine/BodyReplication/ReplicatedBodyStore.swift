@@ -20,6 +20,8 @@ package final class ReplicatedBodyStore: BodyStore {
     package var lifetimes: BodyLifetimes { keeper.lifetimes }
     package var heldCount: Int { keeper.store.heldCount }
     package var keepsFiles: Bool { !keeper.exchange.isReader }
+    package var isDiskFailing: Bool { keeper.store.diskHealth.fault != nil }
+    package var isDiskStuck: Bool { keeper.store.diskHealth.isStuck }
 
     package func passQueues() async {
         if await keeper.store.threads.runBlocking({ true }) == true { await keeper.exchange.awaitShortBacklog() }

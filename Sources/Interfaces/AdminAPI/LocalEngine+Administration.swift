@@ -15,6 +15,7 @@ extension LocalEngine {
             repairedBytes: 0, damagedBlocks: found.scrub.damagedBlockCount, repairedBlocks: 0, abandoned: 0,
             scrub: found.scrub.round.map { .init(verifiedBytes: $0.verifiedByteCount, totalBytes: $0.totalByteCount) })
         files.held = files.unnamed
+        if bodies.isDiskFailing { files.diskFailing = true }
         var document = ClusterStatusDocument(
             clusterId: nil, nodeId: Self.nodeID, state: reason == nil ? "ready" : "stopped", reason: reason, leaderId: nil,
             term: 0, commitIndex: index, appliedIndex: index, lastIndex: index, version: version, supportedVersion: version,

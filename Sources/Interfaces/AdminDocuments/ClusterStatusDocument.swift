@@ -149,6 +149,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var held: Int?
         /// In the whole cluster, by a promotion. Nil: none.
         package var lost: UInt64?
+        /// True while the disk of a single node's bodies returns errors or hangs, else nil. A member has that among its problems.
+        package var diskFailing: Bool?
         package var repaired: UInt64
         package var repairedBytes: UInt64
         package var damagedBlocks: UInt64

@@ -36,6 +36,11 @@ extension Examination {
 
     mutating func checkData(_ own: ClusterStatusDocument) {
         let id = own.nodeId
+        if own.bodies.diskFailing == true {
+            add(
+                .failure, .health, on: id, "It cannot read or write large objects. Check the disk of mx_path.",
+                see: "lose-a-disk.md#the-disk-of-mx_path-fails-or-hangs")
+        }
         if own.store?.damage != nil || own.singleNode == true && own.bodies.missing > 0 {
             add(
                 .failure, .health, on: id, "Its data is damaged. Run `rustfs-admin metadata verify --deep`.",

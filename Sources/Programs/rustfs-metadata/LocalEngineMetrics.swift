@@ -14,7 +14,9 @@ extension PrometheusMetricsFactory {
         registerCollector { engine.storeFigures.map(\.sample) }
         registerCollector {
             [
-                .gauge("bodies_held", "Orphaned bodies that are kept until an operator decides.", engine.bodies.heldCount)
+                .gauge("bodies_held", "Orphaned bodies that are kept until an operator decides.", engine.bodies.heldCount),
+                .flag(
+                    "bodies_disk_failing", "1 while the disk of mx_path returns errors or hangs.", engine.bodies.isDiskFailing),
             ]
         }
         registerCollector {

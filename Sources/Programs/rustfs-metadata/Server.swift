@@ -134,8 +134,10 @@ private struct Node: Service {
                 requests: server.requests, logger: logger)
             let accessLog = NodeAccessLog(server, engine: engine)
             try await ending(with: {
+                let watchdog = Task { await endIfBodyDiskHangs(engine) }
                 // This ends the writes that still wait for a quorum after their clients have left.
                 await backend.close()
+                watchdog.cancel()
                 await accessLog?.close()
             }) {
                 try await serve(backend, on: loops, peers: try await startPeers(), accessLog: accessLog)
@@ -205,6 +207,8 @@ private struct Node: Service {
             listeners.close()
             logger.info("Stopping: waiting for requests in flight to finish")
             let impatience = Task { if !recovery.isRestarting { await endAtSecondSignal() } }
+            let watchdog = Task { await endIfBodyDiskHangs(backend.engine) }
+            defer { watchdog.cancel() }
             grpc?.health.stopServing()
             let configured = Duration.seconds(configuration.s3.limits.shutdownTimeoutSeconds)
             let grace = recovery.isRestarting ? min(configured, Recovery.graceDuration) : configured
@@ -312,6 +316,16 @@ private struct Node: Service {
         if let peers { LogBacklog.standardOutput.write("Peer endpoint: \(peers.authority)") }
         LogBacklog.standardOutput.write("ready")
         logger.info("The server is ready", metadata: ["s3": "\(s3.map(\.authority))", "admin": "\(admin.map(\.authority))"])
+    }
+
+    /// A shutdown waits for the threads and files of the bodies, which a disk that hangs never gives back.
+    private func endIfBodyDiskHangs(_ engine: some ServedEngine) async {
+        while (try? await Task.sleep(for: .seconds(5))) != nil {
+            guard engine.bodies.isDiskStuck else { continue }
+            logger.error("The disk of mx_path hangs: exiting without a clean shutdown")
+            LogBacklog.standardError.flush(within: .milliseconds(500))
+            _exit(1)
+        }
     }
 
     private func endAtSecondSignal() async {

@@ -20,6 +20,7 @@ package final class ObjectDataStore: Sendable {
     package let origin: UInt64
     package let threads: NIOThreadPool
     package let failedReads = FailedReads()
+    let probe = DiskProbe()
     let heldOrphans = Atomic<Int>(0)
 
     private let nextSequence = Atomic<UInt64>(0)
@@ -231,13 +232,15 @@ package final class ObjectDataStore: Sendable {
         let directory = Directory(of: id)
         try makeDirectory(directory)
         try publications.turns.withTurn(of: id) { () throws(FileSystemError) in
-            let path = layout.body(id)
+            let folder = layout.directory(directory)
+            let path = layout.body(id, in: folder)
             let isReplacement = try fileSystem.exists(path)
             if !isReplacement { publications.begin(id) }
             defer { publications.end(id) }
             do throws(FileSystemError) {
                 try fileSystem.rename(temporary, to: path)
-                try fileSystem.synchronizeDirectory(layout.directory(directory))
+                try fileSystem.synchronizeDirectory(folder)
+                probe.writeCount.wrappingAdd(1, ordering: .relaxed)
             } catch {
                 // It may have its name already, though not durably: no reader may find a body whose writer was told that it failed. One
                 // that was there before was found already, and may be what another writer has promised: whichever of the two the

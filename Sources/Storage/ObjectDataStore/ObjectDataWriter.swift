@@ -237,6 +237,7 @@ package final class ObjectDataWriter: Sendable {
                     try unsafe file.write(content, at: place)
                 } else {
                     try unsafe file.writeUncached(content, at: place)
+                    store.probe.writeCount.wrappingAdd(1, ordering: .relaxed)
                 }
                 return checksums
             }

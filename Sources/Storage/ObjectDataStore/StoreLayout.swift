@@ -7,6 +7,7 @@ import BodyIdentity
 ///     <root>/REPLACED, EXPLAINED    the state was replaced; the orphans that this has left
 ///     <root>/KEEP, set-aside/       the node has changed clusters; the orphans that this has left
 ///     <root>/SCRUB                  how far the scrub has got
+///     <root>/PROBE                  rewritten to test the disk
 ///     <root>/tmp/<32>.<32 digits>   a body being written, and by whom
 ///     <root>/ab/cd/<32 digits>      a body
 struct StoreLayout: Sendable {
@@ -22,16 +23,18 @@ struct StoreLayout: Sendable {
     var keep: String { root + "/KEEP" }
     var aside: StoreLayout { StoreLayout(root: root + "/set-aside") }
     var scrub: String { root + "/SCRUB" }
+    var probe: String { root + "/PROBE" }
     var temporaryDirectory: String { root + "/tmp" }
 
     /// What else lies in the root, with the files by which the node knows its directories (docs/formats/identity.md).
     static let rootNames: Set<String> = [
         "START", "tmp", "START.new", "HELD", "SWEEP", "REPLACED", "REPLACED.new", "EXPLAINED", "EXPLAINED.new", "MARK",
-        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new", "KEEP", "set-aside", ObjectDataStore.formerBodiesName,
+        "MARK.new", "ACCEPT", "SCRUB", "SCRUB.new", "KEEP", "PROBE", "set-aside", ObjectDataStore.formerBodiesName,
     ]
 
     func temporary(_ name: TemporaryName) -> String { "\(temporaryDirectory)/\(name)" }
-    func body(_ id: BodyID) -> String { "\(directory(.init(of: id)))/\(id)" }
+    func body(_ id: BodyID) -> String { body(id, in: directory(.init(of: id))) }
+    func body(_ id: BodyID, in directory: String) -> String { "\(directory)/\(id)" }
     func directory(_ directory: ObjectDataStore.Directory) -> String { "\(root)/\(directory)" }
 
     /// The byte that a directory's name of two digits stands for; nil for any other name.

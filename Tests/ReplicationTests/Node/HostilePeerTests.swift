@@ -154,7 +154,7 @@ extension HostilePeerTests {
         return try FileManager.default.subpathsOfDirectory(atPath: root).filter {
             var isDirectory: ObjCBool = false
             return FileManager.default.fileExists(atPath: "\(root)/\($0)", isDirectory: &isDirectory)
-                && !isDirectory.boolValue && $0 != "START"
+                && !isDirectory.boolValue && $0 != "START" && $0 != "PROBE"
         }
     }
 

@@ -14,6 +14,10 @@ package protocol BodyStore: AnyObject, Sendable {
     var heldCount: Int { get }
     /// False on a reader, which gets every body from other nodes.
     var keepsFiles: Bool { get }
+    /// This node's disk returns errors or hangs.
+    var isDiskFailing: Bool { get }
+    /// It has hung for so long that nobody should wait for it.
+    var isDiskStuck: Bool { get }
 
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter
     /// The caller keeps the bodies that it reads from being deleted, through `lifetimes`.
@@ -35,6 +39,8 @@ package protocol BodyStore: AnyObject, Sendable {
 
 extension BodyStore {
     package var keepsFiles: Bool { true }
+    package var isDiskFailing: Bool { false }
+    package var isDiskStuck: Bool { false }
     package func passQueues() async {}
 }
 

@@ -34,6 +34,8 @@ final class FileBodyStore: BodyStore {
     }
 
     var heldCount: Int { files.heldCount }
+    var isDiskFailing: Bool { files.diskHealth.fault != nil }
+    var isDiskStuck: Bool { files.diskHealth.isStuck }
 
     func makeBodyID() -> BodyID { files.makeID() }
 

@@ -29,7 +29,7 @@ final class DamagedBodies: ScrubTarget, BodyFallback {
 
     var keepsFiles: Bool { true }
 
-    var directoryWorker: Worker { files.directoryWorker }
+    var directoryWorkers: [Worker] { [files.directoryWorker, files.diskWorker()] }
 
     /// Those that an object or an upload still needs.
     func current() async -> [StoredBody] {

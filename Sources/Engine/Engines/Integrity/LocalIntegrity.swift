@@ -73,7 +73,7 @@ package final class LocalIntegrity: Sendable {
         return [storeCheck, scrub]
     }
 
-    package var directoryWorker: Worker { bodies.directoryWorker }
+    package var directoryWorkers: [Worker] { bodies.directoryWorkers }
 
     package func status() async -> Status {
         let (damaged, state) = (await bodies.current(), state.withLock { $0 })

@@ -140,7 +140,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
             node.report(isFull ? .diskSpace : [], among: .diskSpace)
         }
         space.watchSnapshot(of: node, threads: readThreads)
-        workers.start(keeper.workers + [files.store.directoryWorker])
+        let disk = files.store.diskWorker { [node] in node.post(.event(.observed(.bodyDisk(isFailing: $0)))) }
+        workers.start(keeper.workers + [files.store.directoryWorker, disk])
         return address
     }
 

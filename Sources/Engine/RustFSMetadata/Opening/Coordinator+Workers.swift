@@ -11,7 +11,7 @@ extension Coordinator {
         ]
         workers += certificateWorkers(certificates, logger: configuration.logger)
         // An offline command opens a single node too, and must not scrub it.
-        let checks = (engine as? LocalEngine).map { $0.integrity.workers + [$0.integrity.directoryWorker] } ?? []
+        let checks = (engine as? LocalEngine).map { $0.integrity.workers + $0.integrity.directoryWorkers } ?? []
         return engine.workers.start(workers + checks + MetadataUpkeep(engine).workers + collector.workers + scrub.workers)
     }
 }

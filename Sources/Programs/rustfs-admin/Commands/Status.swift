@@ -26,6 +26,9 @@ struct Status: AdminCommand {
             "Large objects: \(bodies.missing) damaged or missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned",
             "Scrub: \(round ?? "not started")",
         ]
+        if bodies.diskFailing == true {
+            lines += ["", "The disk of mx_path fails or hangs. See docs/operations/lose-a-disk.md"]
+        }
         if bodies.missing > 0 || status.store?.damage != nil {
             lines += ["", "Run `rustfs-admin metadata verify --deep`, and see docs/operations/damaged-store.md#a-single-node"]
         }
