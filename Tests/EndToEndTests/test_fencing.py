@@ -13,6 +13,7 @@ from test_sites import (
     fill,
     promote_when_possible,
     put,
+    refused,
     reinstate,
     request,
     standing,
@@ -65,6 +66,21 @@ def test_each_decision_stops_the_other_cluster_and_a_leftover_stops_nobody(own_s
     assert f"Epoch: {epoch}" in cluster.run("site", "status", node=new)
     assert f"Superseded by epoch: {epoch}" in cluster.run("site", "status", node=old)
     assert round(value(page(new), "rustfs_metadata_epoch_timestamp_seconds") * 1000) == int(epoch.split("-")[0])
+
+
+def test_a_node_that_missed_the_promotion_asks_what_to_abandon_and_can_do_without_the_id(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    old, new = cluster.nodes
+    fill(cluster)
+    old.kill()
+    promote_when_possible(new, "2")
+    put(new, "/docs/of-west")
+    new.kill()
+    refused(reinstate(old), "add --abandon with the id")
+    succeeds(reinstate(old, "0"))
+    cluster.wait_until_ready(nodes=[old.start()])
+    wait_for_standing(new.start(), SUPERSEDED)
+    put(old, "/docs/after")
 
 
 def test_an_abandoned_cluster_loses_although_its_clock_was_ahead(own_sites, tmp_path):

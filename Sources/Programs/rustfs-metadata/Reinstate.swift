@@ -5,7 +5,7 @@ import Telemetry
 /// `rustfs-metadata reinstate`: gives up a promotion on one node of the old cluster.
 struct Reinstate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Return a stopped node that a promotion has frozen or superseded to its old cluster.",
+        abstract: "Give up a promotion on a stopped node of the old cluster.",
         discussion: """
             Start the server as before when it is done. See docs/operations/sites.md.
 
@@ -18,7 +18,7 @@ struct Reinstate: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The id of the cluster to stop and give up, with all its writes. A superseded node requires it.",
+            "The id of the cluster to stop and give up, with all its writes. Only a frozen node can do without it. Use 0 if the id is lost.",
             valueName: "cluster"))
     var abandon: UInt64?
 
@@ -29,5 +29,10 @@ struct Reinstate: AsyncParsableCommand {
         }
         OfflineAudit.write("reinstate", directory: dataDir, target: abandon.map { "abandon=\($0)" })
         print("The node is reinstated. Start the server as before.")
+        if abandon == nil {
+            print(
+                "If the promotion went on without this node, the new cluster will still stop it. To give that up, first repeat "
+                    + "this command with --abandon.")
+        }
     }
 }
