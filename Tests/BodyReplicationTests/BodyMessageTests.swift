@@ -17,7 +17,9 @@ import Testing
                 request: 13, length: 500_000, tableChecksum: 14, offset: 131_072, blockChecksums: [15, 16], bytes: bytes)),
         .readFailed(request: 17, .damaged), .holds(request: 18, RestoreID(high: 19, low: 20), [id, id]),
         .held(request: 21, [true, false]), .held(request: 22, []),
-        .keeps(request: 23, index: 24, [BodyID(origin: 25, sequence: 26)]),
+        .keeps(request: 23, index: 24, [BodyID(origin: 25, sequence: 26)]), .askRoom(request: 27),
+        .room(request: 28, NodeRoom(keyValueByteCount: 29, bodyByteCount: nil, spareByteCount: 30)),
+        .room(request: 31, NodeRoom(keyValueByteCount: 32, bodyByteCount: .max, spareByteCount: 33)),
     ]
 
     static func encoded(_ message: BodyMessage) -> ByteBuffer {

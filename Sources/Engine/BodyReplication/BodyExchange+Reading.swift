@@ -11,11 +11,13 @@ struct PendingRequest {
     enum Caller {
         case read(CheckedContinuation<Result<BodyBytes, BodyFailure>, Never>)
         case holds(CheckedContinuation<Result<[Bool], BodyFailure>, Never>)
+        case room(CheckedContinuation<NodeRoom?, Never>)
 
         func fail(_ failure: BodyFailure) {
             switch self {
             case .read(let caller): caller.resume(returning: .failure(failure))
             case .holds(let caller): caller.resume(returning: .failure(failure))
+            case .room(let caller): caller.resume(returning: nil)
             }
         }
     }

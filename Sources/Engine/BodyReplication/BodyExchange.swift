@@ -32,6 +32,7 @@ package final class BodyExchange: @unchecked Sendable {
     let settings: BodyExchangeSettings
     let logger: Logger
     let importedByteCount = Atomic<UInt64>(0)
+    let roomGauge = Mutex<(@Sendable () -> NodeRoom?)?>(nil)
     private let lacksQuorum = Atomic<Bool>(false)
     private let reserve: SpaceReserve
     /// For what may block.
@@ -237,6 +238,8 @@ package final class BodyExchange: @unchecked Sendable {
         case .holds(let request, let restore, let ids): serve(request, .restore(restore), ids, to: sender)
         case .keeps(let request, let index, let ids): serve(request, .applied(index), ids, to: sender)
         case .held(let request, let answers): answered(request, by: sender, answers)
+        case .askRoom(let request): serveRoom(request, to: sender)
+        case .room(let request, let room): answered(request, by: sender, room)
         }
         return true
     }

@@ -46,6 +46,11 @@ package enum BodyMessage: Sendable, Hashable {
     /// Which of these bodies the receiver keeps. It answers with `held` once it has applied that entry.
     case keeps(request: UInt64, index: UInt64, [BodyID])
 
+    // Before a replacement of the state (cluster version 15).
+    case askRoom(request: UInt64)
+    /// Else `readFailed` answers.
+    case room(request: UInt64, NodeRoom)
+
     package static let streamCountMax = 65_536
     package static let discardCountMax = 1_000
     package static let holdsCountMax = 1_000
@@ -107,6 +112,8 @@ extension BodyMessage {
         case holds = 13
         case held = 14
         case keeps = 15
+        case askRoom = 16
+        case room = 17
     }
 
     /// The message, and what follows it in memory of its own.
@@ -170,6 +177,13 @@ extension BodyMessage {
             head.write(.held, request)
             head.writeInteger(UInt32(answers.count), endianness: .little)
             for answer in answers { head.writeInteger(answer ? 1 : 0 as UInt8) }
+        case .askRoom(let request): head.write(.askRoom, request)
+        case .room(let request, let room):
+            head.write(.room, request)
+            head.writeInteger(room.spareByteCount, endianness: .little)
+            head.writeInteger(room.keyValueByteCount, endianness: .little)
+            head.writeInteger(room.bodyByteCount == nil ? 0 : 1 as UInt8)
+            if let byteCount = room.bodyByteCount { head.writeInteger(byteCount, endianness: .little) }
         }
         return (head, rest)
     }
@@ -245,6 +259,12 @@ private struct BodyMessageReader {
                 answers.append(code == 1)
             }
             return .held(request: first, answers)
+        case .askRoom: return .askRoom(request: first)
+        case .room:
+            let (spare, keyValue, code): (UInt64, UInt64, UInt8) = (try read(), try read(), try read())
+            guard code <= 1 else { throw .unknownCode(field: "disk of the bodies", code: UInt64(code)) }
+            let bodies = code == 1 ? try read() as UInt64 : nil
+            return .room(request: first, NodeRoom(keyValueByteCount: keyValue, bodyByteCount: bodies, spareByteCount: spare))
         }
     }
 

@@ -44,6 +44,15 @@ extension ClusterStatusDocument {
         self.bodies.lost = bodies.lostCount > 0 ? UInt64(bodies.lostCount) : nil
     }
 
+    /// Replaces the problems that follow from the wait, because their advice would not work.
+    mutating func addRestoreWait(_ advice: String) {
+        guard let place = nodes.firstIndex(where: { $0.id == nodeId }) else { return }
+        let effects = [NodeProblem.diskFull, .applyStalled, .behind].map(\.name)
+        let others = nodes[place].problems?.filter { !effects.contains($0.code) } ?? []
+        nodes[place].problems = [Problem(code: "no_room_to_restore", message: advice)] + others
+        if nodes[place].status == PeerStatus.healthy.rawValue { nodes[place].status = PeerStatus.unhealthy.rawValue }
+    }
+
     /// Everyone may read the status, so tokens and tenants stay out of it.
     mutating func addTopology(_ status: RaftNodeStatus, at time: UInt64) {
         let votingSites = Set(status.peers.filter { $0.role != .learner }.map(\.profile.site))

@@ -13,6 +13,7 @@ extension ReplicatedEngine: ClusterAdministration {
     package func document(of status: RaftNodeStatus) -> ClusterStatusDocument {
         var document = ClusterStatusDocument(status, bodies: keeper.status)
         document.bodies.held = bodies.heldCount
+        if let advice = restoreWaitAdvice { document.addRestoreWait(advice) }
         document.addTopology(status, at: clusterTime)
         let rivals = node.rivals.map { "\($0)" }
         document.rivalClusters = rivals.isEmpty ? nil : rivals

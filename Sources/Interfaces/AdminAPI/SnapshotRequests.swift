@@ -204,7 +204,7 @@ extension RestoreError {
     /// What docs/admin-api.yaml calls it.
     fileprivate var code: String {
         switch self {
-        case .file(.spaceMissing): "NoSpace"
+        case .file(.spaceMissing), .noRoom: "NoSpace"
         case .file(.outsideStore): "OutsideStore"
         case .file(.absent(_, _, _, isCollected: true)): "BodiesCollected"
         case .file(.absent), .file(.tooManyLost): "BodiesMissing"

@@ -62,6 +62,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     package let keeper: BodyKeeper
     /// Replaces the state of the cluster by that of a snapshot file.
     package let restorer: SnapshotRestorer
+    let restoreWait = RestoreWait()
     let replicatedBodies: ReplicatedBodyStore
     private let files: NodeBodies
     package let keyValuePath: String
@@ -122,7 +123,10 @@ package final class ReplicatedEngine: CoordinatedEngine {
         gates = WorkGates(timeoutMilliseconds: timeout)
         space = SpaceWatch(reserve)
         let replacements = ReplacementFiles(source: backupSource, threads: readThreads, logger: logger)
-        node.applier.takeFiles { await replacements.write($0, to: $1) }
+        node.applier.takeFiles { [restoreWait] in await replacements.write($0, to: $1, onFailure: restoreWait.note) }
+        node.bodies.measureRoom { [bodiesPath = files.path, reserved = configuration.reservedByteCount] in
+            try? NodeRoom(measuring: path, bodiesPath, reservedByteCount: reserved, fileSystem)
+        }
         restorer.attach(to: self)
         readThreads.start()
         outside.start()

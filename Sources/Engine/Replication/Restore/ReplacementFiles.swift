@@ -13,13 +13,18 @@ struct ReplacementFiles: Sendable {
     let threads: NIOThreadPool
     let logger: Logger
 
-    /// Tries until it succeeds: whoever lacks it cannot go on. - Returns: false: the task was cancelled.
-    func write(_ file: StoredBody, to path: String) async -> Bool {
+    /// Tries until it succeeds: whoever lacks it cannot go on.
+    ///
+    /// - Parameter onFailure: is told why an attempt has failed, and nil at the end.
+    /// - Returns: false: the task was cancelled.
+    func write(_ file: StoredBody, to path: String, onFailure: (BackupError?) -> Void) async -> Bool {
+        defer { onFailure(nil) }
         while !Task.isCancelled {
             do throws(BackupError) {
                 try await copy(file, to: path)
                 return true
             } catch {
+                onFailure(error)
                 logger.warning(
                     "Waiting for the snapshot file to restore",
                     metadata: ["body": "\(file.id)", "error": "\(error)"])

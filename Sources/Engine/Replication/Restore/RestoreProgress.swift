@@ -1,4 +1,5 @@
 package import Backup
+package import BodyReplication
 package import MetadataState
 package import ReplicaCore
 
@@ -54,6 +55,7 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
     case younger(path: String, index: UInt64, applied: UInt64)
     /// It would remove a locked version, or weaken its lock.
     case locked(path: String, LockConflict)
+    case noRoom([(node: UInt64, shortage: NodeRoom.Shortage)])
     /// The cluster does not take it.
     case refused(EngineError)
     /// It may happen yet, or have happened.
@@ -98,6 +100,9 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
             return
                 "\(path) contains the log up to entry \(index), but this cluster's log is only at \(applied): new versions would be mistaken for older ones. Create a new cluster from the file with `rustfs-metadata restore`."
         case .locked(let path, let conflict): return Self.text(path, conflict, naming: "")
+        case .noRoom(let shortages):
+            let list = shortages.map { "node \($0.node) \($0.shortage)" }.joined(separator: "; ")
+            return "there is too little room: \(list). Nothing has changed. Free or add that space, and try again."
         case .refused(let error): return "the cluster rejected the restore: \(error). Nothing has changed."
         case .unknown(let error):
             return

@@ -12,6 +12,8 @@ import ReplicaCore
 struct RestoreSender: Sendable {
     /// Bytes that are read at once.
     private static let chunkByteCount = 256 << 10
+    /// What a body's file takes beyond its content: a block of the file system.
+    private static let bodyOverheadByteCount: UInt64 = 4 << 10
     /// Sent bodies that a failed restore deletes at once. The search for orphans finds the others.
     static let discardCountMax = 100_000
     /// For so long a member may take to say what it has; it may be behind by so much.
@@ -31,37 +33,43 @@ struct RestoreSender: Sendable {
     func prepareBodies(
         _ file: OpenedBackup, _ base: OpenedBackup?, damaged: Set<BodyID>, _ attempt: inout RestoreAttempt
     ) async throws(RestoreError) {
-        let missingCount = try await countMissing(&attempt)
+        let (missingCount, lacking) = try await countMissing(&attempt)
+        let keepers = attempt.members
+        try await node.requireRoom { member in
+            let byteCount = keepers.contains(member) ? lacking[member, default: 0] + file.stateByteCount : 0
+            return NodeRoom.Need(stateByteCount: file.stateByteCount, bodyByteCount: byteCount)
+        }
         enter(.sending, file.header.savedBodies.bytes + file.stateByteCount)
         if file.header.hasBodies {
             try await sendBodies(of: file, base, damaged: damaged, &attempt)
         }
         // What was sent counts only on members that say that they delete nothing.
-        if missingCount > 0, try await countMissing(&attempt) > 0 { throw Self.tooFewReceivers }
+        if missingCount > 0, try await countMissing(&attempt).count > 0 { throw Self.tooFewReceivers }
     }
 
     /// - Parameter accessIndex: see `StateReplacement.accessIndex`.
+    /// - Returns: the size of the state that was sent.
     func prepareState(
         _ file: OpenedBackup, isAmended: Bool, accessIndex: LogIndex, _ attempt: inout RestoreAttempt
-    ) async throws(RestoreError) {
+    ) async throws(RestoreError) -> UInt64 {
         // A member of the previous release could not read the header of a self-contained or differential backup.
         let isTooNew = file.header.contents != nil && file.header.stateVersion < ClusterVersion.lastGoodCopy.rawValue
         let proven = try await blocking { () throws(BackupError) in
             isAmended || isTooNew ? try saved.repack(file) : file
         }
         let body = try await sendState(of: proven, &attempt)
-        guard try await missingBodies(of: [body.id], &attempt).isEmpty else { throw Self.tooFewReceivers }
-        if Task.isCancelled { throw .stopped }
-        enter(.applying, 0)
+        guard try await ask(about: [body.id], &attempt).missing.isEmpty else { throw Self.tooFewReceivers }
         attempt.prepared(
             body, snapshot: file.end.digest, index: LogIndex(file.header.index), digest: proven.header.digest,
             accessIndex: accessIndex)
+        return body.length
     }
 
-    /// Visits the bodies that the saved state names, in order, and says whether a quorum lacks each. Those marked as lost need none.
+    /// Visits the bodies that the saved state names, in order, and says whether a quorum lacks each, and who does.
+    /// Those marked as lost need none.
     private func forEachBody(
         _ attempt: inout RestoreAttempt,
-        _ visit: (StoredBody, _ isMissing: Bool) async throws(RestoreError) -> Void
+        _ visit: (StoredBody, _ isMissing: Bool, _ lackers: [NodeID]) async throws(RestoreError) -> Void
     ) async throws(RestoreError) {
         var last: BodyID?
         while true {
@@ -69,32 +77,40 @@ struct RestoreSender: Sendable {
                 try saved.bodies(after: last, countMax: pageBodyCount)
             }
             if page.isEmpty { return }
-            let absent = try await missingBodies(of: page.map(\.id), &attempt)
+            let (absent, answers) = try await ask(about: page.map(\.id), &attempt)
             let marked = try await blocking { () throws(BackupError) in try saved.markedLost(among: absent) }
             let (missing, skipped) = (Set(absent), Set(marked))
             if Task.isCancelled { throw .stopped }
-            for body in page where !skipped.contains(body.id) { try await visit(body, missing.contains(body.id)) }
+            for (place, body) in page.enumerated() where !skipped.contains(body.id) {
+                try await visit(body, missing.contains(body.id), answers.filter { !$0.holds[place] }.map(\.node))
+            }
             last = page.last?.id
         }
     }
 
-    private func countMissing(_ attempt: inout RestoreAttempt) async throws(RestoreError) -> Int {
-        var count = 0
-        try await forEachBody(&attempt) { _, isMissing async throws(RestoreError) in
+    /// - Returns: how many bodies no quorum has, and the bytes that each member lacks.
+    private func countMissing(
+        _ attempt: inout RestoreAttempt
+    ) async throws(RestoreError) -> (count: Int, lacking: [NodeID: UInt64]) {
+        var (count, lacking) = (0, [NodeID: UInt64]())
+        try await forEachBody(&attempt) { body, isMissing, lackers async throws(RestoreError) in
             if isMissing { count += 1 }
+            for member in lackers { lacking[member, default: 0] += body.length + Self.bodyOverheadByteCount }
         }
-        return count
+        return (count, lacking)
     }
 
-    /// - Returns: those that no quorum has.
-    private func missingBodies(of ids: [BodyID], _ attempt: inout RestoreAttempt) async throws(RestoreError) -> [BodyID] {
+    /// - Returns: those that no quorum has, and what the members have said.
+    private func ask(
+        about ids: [BodyID], _ attempt: inout RestoreAttempt
+    ) async throws(RestoreError) -> (missing: [BodyID], answers: [(node: NodeID, holds: [Bool])]) {
         let answers = await node.bodies.holdings(ids, of: attempt.members, for: attempt.id, within: Self.memberMilliseconds)
         let missing = attempt.heard(answers, about: ids)
         guard !attempt.hasTooManyHolders else {
             throw .refused(
                 EngineError(.unavailable, "the bodies are on too many different sets of members; wait for repairs"))
         }
-        return missing
+        return (missing, answers)
     }
 
     /// Sends those that a quorum lacks, or that the members cannot read.
@@ -108,7 +124,7 @@ struct RestoreSender: Sendable {
         var inBase = BodyInventory.Cursor(file.header.base?.inventory)
         var sent = attempt.sent
         defer { attempt.sent = sent }
-        try await forEachBody(&attempt) { body, isMissing async throws(RestoreError) in
+        try await forEachBody(&attempt) { body, isMissing, _ async throws(RestoreError) in
             if damaged.contains(body.id) { return }
             if !isMissing, await (try? bodies.makeReader(for: .backup).verify(body, 0..<body.length)) != nil {
                 return did(Int(clamping: body.length))

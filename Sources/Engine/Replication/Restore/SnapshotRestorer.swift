@@ -19,6 +19,8 @@ import Synchronization
 ///               └── any failure: cancel, and drop the claim; nothing has changed
 /// ```
 ///
+/// The members' room is checked before the file is verified, before the bodies are sent, and before `replace`.
+///
 /// What blocks runs on a thread of its own, with low priority. Bodies are handled a page at a time.
 package final class SnapshotRestorer: Sendable {
     private struct State {
@@ -187,12 +189,16 @@ package final class SnapshotRestorer: Sendable {
         guard file.header.index <= status.applied.index else {
             throw .younger(path: path, index: file.header.index, applied: status.applied.index)
         }
+        let (own, keepers, byteCount) = (node.identity.node, await node.bodies.members().members, file.stateByteCount)
+        try await node.requireRoom { member in
+            NodeRoom.Need(
+                stateByteCount: byteCount, bodyByteCount: member == own || keepers.contains(member) ? byteCount : 0,
+                copyByteCount: member == own ? byteCount : 0)
+        }
         let skipsLost = self.state.withLock { $0.skipsLost }
         let (state, damaged) = try await blocking(threads) { [self] () throws(BackupError) in
             var damaged = try file.verify(skipsDamage: skipsLost) { did($0) }
             if let base { damaged.formUnion(try base.verify(skipsDamage: skipsLost) { did($0) }) }
-            // Twice: beside the state, and as the next one.
-            try BackupError.requireSpace(2 * file.header.storeByteCount, at: keyValuePath, fileSystem)
             return (try ExportedState(of: file, besideStoreAt: keyValuePath, isWritable: true, fileSystem: fileSystem), damaged)
         }
         let result: Result<RestoredSnapshot, RestoreError>
@@ -234,15 +240,18 @@ package final class SnapshotRestorer: Sendable {
                     if proof == nil {
                         proof = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
                         try await sender.prepareBodies(file, base, damaged: damaged, &attempt)
-                    } else {
-                        _ = await threads.runBlocking { [fileSystem] in state.discardRepacked(fileSystem) }
                     }
                     // As late as possible, because the next change of access makes it necessary again.
                     let (kept, index) = try await keepAccess(in: state, of: file, on: threads)
                     isAmended = isAmended || proof?.isAmended == true || !kept.amendments.isEmpty
                     let listed = Set(revocations)
                     revocations += kept.revocations.filter { !listed.contains($0) }
-                    try await sender.prepareState(file, isAmended: isAmended, accessIndex: index, &attempt)
+                    let byteCount = try await sender.prepareState(file, isAmended: isAmended, accessIndex: index, &attempt)
+                    _ = await threads.runBlocking { [fileSystem] in state.discardRepacked(fileSystem) }
+                    // The upload and the unpacked copy stay, because the log may ask for another round.
+                    try await node.requireRoom { _ in NodeRoom.Need(stateByteCount: byteCount) }
+                    if Task.isCancelled { throw RestoreError.stopped }
+                    enter(.applying)
                 } catch {
                     result = .failure(error)
                     attempt.failed()

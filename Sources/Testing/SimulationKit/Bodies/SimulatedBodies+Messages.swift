@@ -68,7 +68,7 @@ extension SimulatedBodies {
             for stream in streams { process.bodies?.receptions[key(stream)]?.incoming.confirm(at: clock) }
         case .discard(let ids): process.bodies?.ledger.discard(ids)
         // Simulated restores and moves look at the members' disks directly.
-        case .holds, .keeps, .held: break
+        case .holds, .keeps, .held, .askRoom, .room: break
         case .accepted(let stream, let byteCount):
             change(stream, node, process) { $0.accepted(byteCount, by: sender, at: node.clockReading(at: now)) }
         case .durable(let stream): change(stream, node, process) { $0.durable(on: sender) }
