@@ -1731,6 +1731,7 @@ components:
                     message: { type: string }
               round_trip_ms: { type: integer }
               connection_error: { type: string, description: Why the responding node has no connection to this member. }
+              fitness: { type: string, enum: [short_of_space, without_bodies, full, stalled], description: Absent while its disks are sound. }
               problems:
                 type: array
                 description: Why the member is not healthy. docs/operations/monitor.md lists the codes.

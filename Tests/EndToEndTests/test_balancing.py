@@ -128,7 +128,7 @@ def test_a_node_that_falls_behind_is_not_ready_until_it_catches_up(own_sites, di
         assert client.request("PUT", "/behind/key").status == 200
         return "ms behind" in late.admin("/health/ready", timeout=30)[1]
 
-    disk.slow_down(3000)
+    disk.slow_down(2000)
     wait_until(is_behind, 60, "the lag")
     disk.slow_down(0)
     assert late.admin("/health/ready?reads=eventual", timeout=30)[0] == 200

@@ -12,6 +12,8 @@ package protocol PeerTransportDelegate: AnyObject {
     ///   - version: in which the body is encoded.
     /// - Returns: false if no peer says such a thing: the connection is closed.
     func received(_ body: ByteBuffer, from peer: PeerIdentity, lane: PeerLane, version: UInt16) -> Bool
+    /// Bytes have come on the lane of snapshots, whose frames can take long. It comes out of reading too.
+    func receivingSnapshot(from node: UInt64)
     /// All that could be read from one connection has been received: the time to act upon it.
     func readCompleted()
 
@@ -27,4 +29,8 @@ package protocol PeerTransportDelegate: AnyObject {
     func refused(_ peer: PeerIdentity, reason: PeerRefusal)
     /// The node that was reached at the peer's address does not talk to this one.
     func refused(by node: UInt64, reason: PeerRefusal)
+}
+
+extension PeerTransportDelegate {
+    package func receivingSnapshot(from node: UInt64) {}
 }

@@ -22,6 +22,8 @@ package struct Progress: Hashable, Sendable {
     package var isActive = false
     /// A probe is under way or the window is full; the next heartbeat's answer allows one more message.
     package var awaitsProbe = false
+    /// The probe that was sent last is too large to be repeated on suspicion.
+    var hasLargeProbe = false
     /// Entries that are not in memory have been asked of the log.
     var fetch = FetchState.idle
     package var inflights = Inflights()
@@ -66,7 +68,7 @@ package struct Progress: Hashable, Sendable {
     private mutating func enter(_ state: State) {
         self.state = state
         pendingSnapshot = nil
-        awaitsProbe = false
+        (awaitsProbe, hasLargeProbe) = (false, false)
         inflights.removeAll()
     }
 
@@ -82,7 +84,7 @@ package struct Progress: Hashable, Sendable {
             // Sending an empty message to a full window is allowed: it carries the commit index.
             awaitsProbe = inflights.isFull(settings)
         case .probe:
-            if last >= next { awaitsProbe = true }
+            if last >= next { (awaitsProbe, hasLargeProbe) = (true, byteCount > settings.messageByteCountMax / 64) }
         case .snapshot: preconditionFailure("entries were sent to a peer that awaits a snapshot")
         }
     }

@@ -7,18 +7,25 @@ extension RaftCore {
 
     /// One tick of the driver's clock has passed.
     package mutating func tick() {
-        electionElapsed += 1
         retryFruitlessFetches()
+        // Votes wait for the disk, here and probably elsewhere. A campaign that began anew meanwhile would discard them.
+        if !writes.isEmpty, leader == nil { return }
+        electionElapsed += 1
         if role == .leader {
             tickLeader()
         } else if let countdown = fastCampaignCountdown {
             fastCampaignCountdown = countdown - 1
             if countdown <= 1 { fastCampaign() }
-        } else if isPromotable, electionElapsed >= randomizedElectionTicks {
+        } else if isPromotable, electionElapsed >= randomizedElectionTicks, !isYielding {
             electionElapsed = 0
+            if role == .candidate { undecidedCampaignCount += 1 }
             campaign()
         }
     }
+
+    /// By then every other voter has campaigned.
+    private var yieldTicks: Int { 3 * settings.electionTicks }
+    private var isYielding: Bool { hasFitterRival && electionElapsed < yieldTicks }
 
     mutating func resetElectionTimer() {
         electionElapsed = 0
@@ -44,9 +51,10 @@ extension RaftCore {
             fastCampaignCountdown = nil
             return
         }
+        if isYielding { return }
         if role == .candidate { undecidedCampaignCount += 1 }
         campaign()
-        if role != .leader { fastCampaignCountdown = campaignRetryTicks() }
+        if role == .follower || role == .preCandidate { fastCampaignCountdown = campaignRetryTicks() }
     }
 
     /// Forgets the leader until it is heard from again; the node may vote then.
@@ -65,6 +73,7 @@ extension RaftCore {
 
     mutating func becomeFollower(term newTerm: Term, leader: NodeID?) {
         fastCampaignCountdown = nil
+        if leader != nil { undecidedCampaignCount = 0 }
         enter(.follower(leader: leader), term: newTerm)
     }
 
@@ -81,6 +90,7 @@ extension RaftCore {
     private mutating func becomeLeader() {
         precondition(role == .candidate, "only a candidate can be elected")
         enter(.leader(Leadership(of: id, configuration, log)), term: term)
+        undecidedCampaignCount = 0
         noteLeaving()
         // What the term begins with: earlier entries are committed with it (Raft paper, section 8).
         appendOwnEntry(.normal, [])
@@ -108,6 +118,9 @@ extension RaftCore {
         } else {
             enter(.candidate(isPreVote: false), term: campaignTerm)
             vote = id
+            // The voters' disks may be slower than this one, so only a refusal or a whole timeout ends the wait for them.
+            isCampaignUrgent = fastCampaignCountdown.take() != nil
+            randomizedElectionTicks <<= min(undecidedCampaignCount, 2)
         }
         send(.voteResponse(VoteResponse(isPreVote: isPreVote, isGranted: true)), to: id, term: campaignTerm)
         let request = VoteRequest(
@@ -129,6 +142,8 @@ extension RaftCore {
         let isUpToDate = log.isUpToDate(lastIndex: request.lastIndex, lastTerm: request.lastTerm)
         // A report ends the campaign, which is a waste if this vote could decide it.
         if reportsCommits, request.isPreVote || !isUpToDate { reportCommits(to: message.from, request) }
+        // The rival cannot win this node's vote, and perhaps only this node can win at all.
+        if !isUpToDate, isYielding, leader == nil || electionElapsed >= settings.electionTicks { electionElapsed = yieldTicks }
         guard isFree, isUpToDate, !isPreferred(to: request) else {
             send(.voteResponse(VoteResponse(isPreVote: request.isPreVote, isGranted: false)), to: message.from)
             return
@@ -142,7 +157,8 @@ extension RaftCore {
 
     /// Of two nodes with equal logs the one with the higher priority should lead.
     private func isPreferred(to request: VoteRequest) -> Bool {
-        settings.priority > request.priority && isPromotable && !request.isTransfer && request.lastIndex == log.lastIndex
+        settings.priority > request.priority && isPromotable && !hasFitterRival && !request.isTransfer
+            && request.lastIndex == log.lastIndex
             && request.lastTerm == log.lastTerm
     }
 
@@ -150,6 +166,9 @@ extension RaftCore {
         guard case .candidate(response.isPreVote, var votes) = roleState else { return }
         if votes[node] == nil { votes[node] = response.isGranted }
         roleState = .candidate(isPreVote: response.isPreVote, votes: votes)
+        if !response.isGranted, !response.isPreVote, isCampaignUrgent, fastCampaignCountdown == nil {
+            fastCampaignCountdown = campaignRetryTicks()
+        }
         let results = electorates.map { $0.vote { votes[$0] } }
         if results.contains(.lost) {
             enter(.follower(leader: nil), term: term)

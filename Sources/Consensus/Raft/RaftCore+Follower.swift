@@ -4,7 +4,7 @@ extension RaftCore {
     private mutating func follow(_ node: NodeID) {
         precondition(role != .leader && (leader == nil || leader == node), "a second leader in one term")
         if role != .follower { becomeFollower(term: term, leader: node) }
-        if leader == nil { roleState = .follower(leader: node) }
+        if leader == nil { (roleState, undecidedCampaignCount) = (.follower(leader: node), 0) }
         electionElapsed = 0
         fastCampaignCountdown = nil
     }

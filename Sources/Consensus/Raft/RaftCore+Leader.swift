@@ -204,7 +204,7 @@ extension RaftCore {
                 peers[position].isActive = false
             }
             // A target that did not make it within an election timeout: proposals go on (thesis, 3.10).
-            endTransfer()
+            if !extendTransfer() { endTransfer() }
         }
         if leadership.heartbeatElapsed >= settings.heartbeatTicks {
             leadership.heartbeatElapsed = 0
@@ -228,10 +228,15 @@ extension RaftCore {
     mutating func receiveHeartbeatResponse(_ response: HeartbeatResponse, from node: NodeID) {
         guard let position = peers.position(of: node) else { return }
         peers[position].isActive = true
-        peers[position].awaitsProbe = false
-        // What was lost is sent again; a full window gets one more message, which brings its answer.
-        if peers[position].match < log.lastIndex || peers[position].state == .probe {
-            sendAppend(to: position, evenEmpty: true)
+        if peers[position].hasLargeProbe, peers[position].awaitsProbe, peers[position].next > sendingBase {
+            // It may still be on a narrow link. An empty one behind it brings an answer either way.
+            sendEntries([], to: position)
+        } else {
+            peers[position].awaitsProbe = false
+            // What was lost is sent again; a full window gets one more message, which brings its answer.
+            if peers[position].match < log.lastIndex || peers[position].state == .probe {
+                sendAppend(to: position, evenEmpty: true)
+            }
         }
         if response.readPosition > peers[position].readPosition, response.readPosition <= leadership.reads.lastPosition {
             peers[position].readPosition = response.readPosition
@@ -267,7 +272,7 @@ extension RaftCore {
     }
 
     /// Hands leadership over to another voter: it is brought up to date and then told to campaign. Proposals are refused
-    /// meanwhile, for an election timeout at most (thesis, 3.10).
+    /// meanwhile, for an election timeout, or a few of them while it is catching up (thesis, 3.10).
     package mutating func transferLeadership(to node: NodeID) throws(TransferRefusal) {
         guard role == .leader else { throw .notLeader(leader) }
         guard let position = peers.position(of: node), configuration.hasVoter(node) else { throw .notVoter(node) }
@@ -279,11 +284,22 @@ extension RaftCore {
         guard peers[position].isActive || !settings.checksQuorum else { throw .inactive(node) }
         electionElapsed = 0
         leadership.transferTarget = node
+        leadership.transferProgress = (peers[position].match, 0)
         if peers[position].match == log.lastIndex {
             send(.timeoutNow, to: node)
         } else {
             sendAppend(to: position, evenEmpty: true)
         }
+    }
+
+    private static var transferExtensionCountMax: Int { 4 }
+
+    /// Gives a target more time if it is still catching up, as behind a narrow link.
+    private mutating func extendTransfer() -> Bool {
+        guard let target = transferTarget, let match = progress(of: target)?.match else { return false }
+        let (before, count) = leadership.transferProgress
+        leadership.transferProgress = (match, count + 1)
+        return match > before && match < log.lastIndex && count < Self.transferExtensionCountMax
     }
 
     /// This node leads on.

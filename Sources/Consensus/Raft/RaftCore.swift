@@ -30,8 +30,10 @@ package struct RaftCore: Sendable {
     package var randomizedElectionTicks = 0
     /// Ticks until the campaign that the loss of a connection has called for.
     var fastCampaignCountdown: Int?
-    /// Such campaigns that had to be repeated while they waited for votes.
+    /// Campaigns in a row that had to be repeated while they waited for votes.
     var undecidedCampaignCount = 0
+    /// The vote under way belongs to such a campaign.
+    var isCampaignUrgent = false
     /// The leader of this term has asked for a campaign, which waits until a change is applied.
     var deferredTransferTerm: Term?
     /// Whether candidates are told what is committed. Older builds do not know that message.
@@ -43,6 +45,8 @@ package struct RaftCore: Sendable {
     package internal(set) var isStorageStalled = false
     /// The state machine is stuck while that of another voter works: this node does not campaign.
     package var isApplyStalled = false
+    /// Another voter should lead if it can: this node lets it try first.
+    package var hasFitterRival = false
     /// Too much of the log is committed and not applied: this node takes no more entries, in any role.
     package var isBacklogFull = false
     /// A member has said that a change removed this node: it does not campaign any more. It still responds and votes: the

@@ -27,6 +27,8 @@ struct Leadership: Sendable {
     var peers: [Progress]
     var heartbeatElapsed = 0
     var transferTarget: NodeID?
+    /// What the target had at the last look, and how often its time was extended.
+    var transferProgress = (match: LogIndex.zero, extensionCount: 0)
     /// No membership change is proposed before this one is applied.
     var pendingChangeIndex: LogIndex
     /// A change in the log, up to this index, takes this leader's vote away.

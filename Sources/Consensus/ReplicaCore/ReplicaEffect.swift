@@ -81,6 +81,8 @@ package enum ReplicaNote: Sendable, Hashable {
     case refusedBy(NodeID, MessageRefusal)
     case diskStalled(milliseconds: UInt64)
     case diskRecovered
+    /// This leader is unfit.
+    case handsOver(to: NodeID, Fitness)
     /// A member has a problem, or no longer has it. Each is noted once.
     case problem(NodeID, NodeProblem, isOver: Bool)
     case snapshotSendFailed(to: NodeID, SnapshotAnswer.Result?)

@@ -70,6 +70,8 @@ package enum ReplicaEvent: Sendable {
     case logSpace(spareByteCount: UInt64)
     /// Answers `openReception`: so many chunks, from the first on, are there already.
     case receptionOpened(SnapshotID, chunkCount: UInt64)
+    /// Part of a chunk has come from that node.
+    case chunkArriving(from: NodeID)
     /// Answers `storeChunk`.
     case chunkStored(SnapshotID, number: UInt64)
     /// Answers `finishReception`: the whole is durable, and is what the offer said.

@@ -12,7 +12,7 @@ package struct ReplicaSettings: Sendable {
     /// Commands in one append or forward (`max_batch_size`), and their bytes.
     package var batchCountMax = 100
     package var batchByteCountMax = 1 << 20
-    /// After so long without a word of the leader a command is sent again.
+    /// After so long without a word of the leader, it is asked whether something was lost.
     package var retryMilliseconds: UInt64 = 1000
 
     // Reads.
@@ -30,7 +30,7 @@ package struct ReplicaSettings: Sendable {
     /// A node whose state is older than this is not ready.
     package var lagMillisecondsMax: UInt64 = 2000
 
-    /// A write to the log that takes longer makes a leader give up, and keeps a follower from campaigning.
+    /// A write to the log that takes longer makes the node unfit.
     package var storageStallMilliseconds: UInt64 = 2000
     /// The patience of `ApplyWatch`. Nil: the applier is not watched, and its backlog has no limit.
     package var applyStallMilliseconds: UInt64?
@@ -85,7 +85,7 @@ package struct SnapshotSettings: Sendable {
     package var resumeMilliseconds: UInt64 = 300_000
     /// A follower that unpacks a snapshot more slowly than this counts as silent.
     package var unpackingBytesPerSecondMin: UInt64 = 8 << 20
-    /// A chunk that was asked for and has not come is asked for again.
+    /// A chunk is asked for again if no byte of any has come for so long.
     package var chunkRetryMilliseconds: UInt64 = 1000
 
     package init() {}

@@ -69,6 +69,7 @@ extension ClusterStatusDocument {
             nodes[place].canTakeOver = profile.role == .reader ? nil : peer.obstacles.isEmpty
             nodes[place].draining = peer.isDraining ? true : nil
             nodes[place].slow = peer.isMarkedSlow ? true : nil
+            nodes[place].fitness = peer.fitness == .fit ? nil : peer.fitness.rawValue
             nodes[place].roundTripMs = peer.id == status.node ? nil : peer.roundTripMilliseconds
         }
         let outgoing = status.peers.filter(\.isOutgoing).map(\.id)

@@ -46,6 +46,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var diskFreeBytes: UInt64?
         /// Nil: it has none, or the node that answers is of an earlier release.
         package var problems: [Problem]?
+        /// Nil: its disks are sound.
+        package var fitness: String?
         /// Why the node that answers has no connection to it.
         package var connectionError: String?
         /// Site and duty are nil before there is a cluster, and from a node of an earlier release.

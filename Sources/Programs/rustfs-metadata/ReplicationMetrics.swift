@@ -51,6 +51,10 @@ extension PrometheusMetricsFactory {
                     .gauge(
                         "node_healthy", "1 if the labeled node is healthy, as seen by this node.",
                         peer.status == .healthy ? 1 : 0, labels: labels))
+                samples.append(
+                    .flag(
+                        "node_unfit", "1 if a disk of the labeled node is full, failing or stalled, as seen by this node.",
+                        peer.fitness != .fit, labels: labels))
                 samples += NodeProblem.allCases.map { problem in
                     .gauge(
                         "node_problem", "1 if the labeled node has the labeled problem, as seen by this node.",

@@ -26,6 +26,16 @@ struct ReadinessTests {
     }
 
     @Test(
+        "An unfit node leaves if a fitter one is ready, but for a lack of space only if two are",
+        arguments: [
+            (Fitness.withoutBodies, 1, [false, false]), (.withoutBodies, 0, [true, true]), (.stalled, 1, [false, true]),
+            (.stalled, 0, [true, true]), (.full, 2, [false, true]), (.full, 1, [true, true]),
+        ])
+    func unfit(fitness: Fitness, peers: Int, expected: [Bool]) {
+        #expect(isReady { ($0.fitness, $0.fitterPeerCount, $0.hasFitterPeerInSite) = (fitness, peers, peers > 0) } == expected)
+    }
+
+    @Test(
         "A slow node leaves only if two others are ready, one of them in its site",
         arguments: [(2, true, false), (1, true, true), (4, false, true)])
     func slow(peers: Int, isInSite: Bool, expected: Bool) {

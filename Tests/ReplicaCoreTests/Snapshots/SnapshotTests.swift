@@ -166,6 +166,27 @@ struct SnapshotTests {
         }
     }
 
+    @Test("A chunk is not asked for again while its bytes are coming")
+    func slowChunk() throws {
+        let (cluster, late) = try Self.withLateNode()
+        let leader = try #require(cluster.leader)
+        var sentCount = 0
+        cluster.loses = { envelope in
+            guard case .snapshotChunk(let chunk) = envelope.message, chunk.number == 2 else { return false }
+            sentCount += 1
+            return sentCount == 1
+        }
+        try late.begin(at: cluster.now)
+        try cluster.run { sentCount == 1 }
+        // For longer than the sender's patience.
+        for _ in 0..<30 {
+            late.handle(.chunkArriving(from: leader.node), at: cluster.now)
+            cluster.run(milliseconds: 50)
+        }
+        #expect(sentCount == 1)
+        try cluster.run { late.installCount == 1 }
+    }
+
     @Test("A broken transfer goes on with the chunk that is missing, not with the first")
     func resumed() throws {
         var settings = Self.settings

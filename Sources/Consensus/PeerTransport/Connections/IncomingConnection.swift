@@ -122,6 +122,7 @@ final class IncomingConnection: ChannelInboundHandler {
                 }
             }
             if phase == .called, let question = try decoder.next(from: &input) { answer(question) }
+            if lane == .snapshot, phase == .open { transport.delegate?.receivingSnapshot(from: peer.node) }
             // What is received may lead to the end of this very connection.
             while phase == .open, let body = try decoder.next(from: &input) {
                 frameCount += 1

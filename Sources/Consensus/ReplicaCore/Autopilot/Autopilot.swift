@@ -81,6 +81,7 @@ struct Autopilot: Sendable {
             node.hasBodies = local.keepsUpWithBodies(id)
             node.obstacles = local.obstacles(for: id, at: now).subtracting([.contact, .log, .bodies])
             node.isDraining = local.isDraining(id)
+            node.isLessFit = node.isVoter && local.isFitter(local.id, than: id)
             situation.nodes.append(node)
         }
         let sites = Set(situation.nodes.map(\.profile.site))

@@ -11,14 +11,14 @@ extension LocalNode {
 
     /// The other voters that are ready and not draining, the best leader first.
     package var successors: [NodeID] {
-        var ranks: [(flaw: Int, site: Int, distance: Int, node: NodeID)] = []
+        var ranks: [(fitness: Int, flaw: Int, site: Int, distance: Int, node: NodeID)] = []
         for node in core.configuration.voters where node != id && !isDraining(node) && !isApplyStalled(on: node) {
             let health = status(of: node, at: now)
             guard health == .healthy || health == .unhealthy, vitals(of: node)?.isReady != false else { continue }
-            let isFit = health == .healthy && !isMarkedSlow(node) && slowMilliseconds(of: node) == nil
+            let isSound = health == .healthy && !isMarkedSlow(node) && slowMilliseconds(of: node) == nil
             let site = topology.profile(of: node).site
             let distance = site == topology.profile(of: id).site ? 0 : 1
-            ranks.append((isFit ? 0 : 1, topology.plan?.leaderRank(of: site) ?? 0, distance, node))
+            ranks.append((fitness(of: node).rank, isSound ? 0 : 1, topology.plan?.leaderRank(of: site) ?? 0, distance, node))
         }
         return ranks.sorted { $0 < $1 }.map { $0.node }
     }
@@ -31,6 +31,9 @@ extension LocalNode {
         guard target != id, core.configuration.hasVoter(target) else { return nil }
         if isDraining(target) { return .because(.conflict, "node \(target) is draining") }
         if isApplyStalled(on: target) { return .because(.conflict, "node \(target) has stopped applying writes") }
+        if !isDraining(id), isFitter(id, than: target) {
+            return .because(.conflict, "node \(target) is less fit than the leader (\(fitness(of: target).rawValue))")
+        }
         guard let plan = activePlan else { return nil }
         if isMarkedSlow(target) { return .because(.conflict, "node \(target) is marked as slow; pause the autopilot first") }
         let site = topology.profile(of: id).site

@@ -10,7 +10,7 @@ extension Situation {
     private var fitSuccessors: [Node] {
         let marked = topology.slowNode(at: time)
         let all = successors.compactMap { id in nodes.first { $0.id == id } }
-        return all.filter { $0.healthyFor != nil && $0.slowFor == nil && $0.id != marked }
+        return all.filter { $0.healthyFor != nil && $0.slowFor == nil && !$0.isLessFit && $0.id != marked }
     }
 
     private func move(to node: NodeID, because reason: String, wait: UInt64 = 0) -> Advice {

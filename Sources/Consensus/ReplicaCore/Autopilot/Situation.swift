@@ -16,6 +16,8 @@ package struct Situation: Sendable {
         /// What else keeps it from taking over.
         package var obstacles: Lacks = []
         package var isDraining = false
+        /// Than the leader, so it would hand the leadership back.
+        package var isLessFit = false
 
         package init(_ id: NodeID, _ profile: MemberProfile, isVoter: Bool) {
             self.id = id

@@ -1,7 +1,7 @@
 import Raft
 
-/// Writes to the log that are not known to be durable, oldest first, with when each was handed out. A leader whose disk stands
-/// still would stay leader by heartbeats alone: the core is told.
+/// Writes to the log that are not known to be durable, oldest first, with when each was handed out. A node whose disk stands
+/// still is unfit.
 struct LogWriteWatch: Sendable {
     private var writes: [(token: UInt64, since: ClockReading)] = []
     private var isStalled = false
@@ -19,9 +19,16 @@ struct LogWriteWatch: Sendable {
     /// Looks whether the disk has stalled, or answers again.
     mutating func watch(_ local: inout LocalNode) {
         let silence = writes.first.map { local.now.milliseconds(since: $0.since) } ?? 0
-        guard (silence >= local.settings.storageStallMilliseconds) != isStalled else { return }
-        isStalled.toggle()
-        local.effects.append(.note(isStalled ? .diskStalled(milliseconds: silence) : .diskRecovered))
-        local.core.storageStalled(isStalled)
+        let limit = local.settings.storageStallMilliseconds
+        if (silence >= limit) != isStalled {
+            isStalled.toggle()
+            local.effects.append(.note(isStalled ? .diskStalled(milliseconds: silence) : .diskRecovered))
+            if !isStalled { local.core.storageStalled(false) }
+        }
+        guard isStalled else { return }
+        // A disk on which every write is that slow must not look sound between two of them.
+        local.peers.own.logStalledUntil = local.now.adding(milliseconds: limit)
+        // The handover may need the log, and heartbeats alone would keep this node the leader.
+        if silence >= 2 * limit, local.isLeader, local.core.hasFitterRival { local.core.storageStalled(true) }
     }
 }

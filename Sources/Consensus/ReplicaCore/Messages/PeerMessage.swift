@@ -75,7 +75,8 @@ package enum PeerMessage: Hashable, Sendable {
         // An append without entries would be rejected if it overtook those with some, and they would be sent again. The answer to a
         // forward leaves in one write with the entries, and `progress` means nothing before it.
         case .raft(_, .append), .forward, .forwardAnswer, .progress: .log
-        case .leaseQuestion, .leaseAnswer: .log
+        // Behind entries on a narrow link, a keep-alive would come too late.
+        case .leaseQuestion, .leaseAnswer: .control
         case .raft, .clockRequest, .clockAnswer, .health, .autopilot, .vitals, .introduction, .endpoint: .control
         case .snapshotChunk: .snapshot
         case .awaitProgress, .snapshotOffer, .snapshotRequest, .snapshotAnswer, .bootstrap, .status, .store,
@@ -86,7 +87,8 @@ package enum PeerMessage: Hashable, Sendable {
 }
 
 /// Commands of one node for the leader of one term. It is taken at most once: of forwards with the same or an earlier sequence
-/// the leader takes no notice, and another term's leader refuses it. So an answer is final.
+/// the leader takes no notice, and another term's leader refuses it. So an answer is final. One for term zero only
+/// asks for an answer.
 package struct Forward: Hashable, Sendable {
     package static let commandCountMax = 4096
 

@@ -11,6 +11,7 @@ struct OwnHealth: Sendable {
     var isOutsideStoreMissing = false
     var isDiskFull = false
     var isBodyDiskFailing = false
+    var logStalledUntil = ClockReading.zero
     /// A leader has referred to entries that this node had acknowledged, and does not have.
     var hasLostEntries = false
     /// What the others were last told that it finds in itself.
@@ -60,6 +61,8 @@ extension LocalNode {
             if version >= .takeover { found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue)) }
             if peers.own.isDiskFull || peers.own.lacks.contains(.diskSpace) { found.insert(.diskFull) }
             if core.isApplyStalled { found.insert(.applyStalled) }
+            if peers.own.isBodyDiskFailing { found.insert(.bodyDiskFailing) }
+            if now < peers.own.logStalledUntil { found.insert(.logStalled) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
             if peers.own.hasLostEntries || sessions.contains(where: { $0.node == id && $0.start > start }) {

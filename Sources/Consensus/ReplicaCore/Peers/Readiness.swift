@@ -14,6 +14,10 @@ package struct Readiness: Sendable {
     package var readyPeerCount = 0
     /// A site may have its own load balancer, which knows no other nodes.
     package var hasReadyPeerInSite = false
+    package var fitness = Fitness.fit
+    /// Those of the ready members that are fitter.
+    package var fitterPeerCount = 0
+    package var hasFitterPeerInSite = false
 
     package init(lagMillisecondsMax: UInt64) { self.lagMillisecondsMax = lagMillisecondsMax }
 
@@ -21,9 +25,13 @@ package struct Readiness: Sendable {
     package func obstacle(forEventualReads: Bool = false) -> String? {
         guard hasState else { return fault ?? "the node has no state yet" }
         if isDraining { return "the node is draining" }
+        if fitness == .withoutBodies, fitterPeerCount > 0 { return "the disk of mx_path is failing" }
         if forEventualReads { return nil }
         if let fault { return fault }
         if lagMilliseconds > lagMillisecondsMax, readyPeerCount > 0 { return "the node is \(lagMilliseconds) ms behind" }
+        if fitness == .stalled, fitterPeerCount > 0 { return "a disk of the node has stalled" }
+        // Replicas fill up together, and the last one with room should not get all the clients.
+        if fitness != .fit, fitterPeerCount >= 2, hasFitterPeerInSite { return "a disk of the node is full" }
         if isMarkedSlow, readyPeerCount >= 2, hasReadyPeerInSite { return "the node is marked as slow" }
         return nil
     }

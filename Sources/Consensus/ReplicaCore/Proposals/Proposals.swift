@@ -6,8 +6,8 @@ import Raft
 /// Nothing waits for company: a batch is what has come while the last one was handed over, up to
 /// `ReplicaSettings.batchCountMax` and `batchByteCountMax`. It is one append or one forward.
 ///
-/// A write is given to the leader of a term, this node itself or by a forward, again and again with the same sequence number
-/// until it is found applied here or its caller's time is over. What it may still come to is known at each moment: an attempt
+/// A write is given to the leader of a term, this node itself or by a forward, and again with the same sequence number
+/// if that was lost, until it is found applied here or its caller's time is over. What it may still come to is known at each moment: an attempt
 /// counts for one term only, so that it is over once an entry of a later term is applied and the write was not among those
 /// before it.
 struct Proposals: Sendable {
@@ -38,6 +38,8 @@ struct Proposals: Sendable {
     private var forwards: [Forwarded] = []
     /// Of the newest forward.
     private var forwardSequence: UInt64 = 0
+    /// Since when the forwards wait without any answer or probe.
+    private var quietSince = ClockReading.zero
     /// The log is on every voter up to here.
     private var everywhere = LogIndex.zero
     /// When the leader was last asked how far that is.
@@ -113,7 +115,7 @@ struct Proposals: Sendable {
         }
     }
 
-    /// Nothing was heard of it. What the leader of now has appended waits for its commit, however long that takes.
+    /// Nothing was heard of the opening, which is small enough to be repeated on suspicion.
     private func isSilent(_ attempt: Attempt, _ local: LocalNode) -> Bool {
         guard attempt.term == local.core.term else { return true }
         return attempt.index == nil && local.now.milliseconds(since: attempt.sentAt) >= local.settings.retryMilliseconds
@@ -159,12 +161,32 @@ struct Proposals: Sendable {
         guard let leader = local.core.leader else { preconditionFailure("a forward without a leader") }
         forwardSequence += 1
         // The oldest was lost, or it would have been answered.
-        if forwards.count >= local.settings.proposalCountMax { forwards.removeFirst() }
+        if forwards.count >= local.settings.proposalCountMax { repeatForwards(1) }
+        if forwards.isEmpty { quietSince = local.now }
         forwards.append(Forwarded(sequence: forwardSequence, sequenceNumbers: sequenceNumbers))
         let term = local.core.term
         local.send(
             .forward(Forward(term: term, start: local.start, sequence: forwardSequence, commands: commands)), to: leader)
         return Attempt(term: term, sequence: forwardSequence, sentAt: local.now)
+    }
+
+    /// The oldest forwards, or their answers, are lost.
+    private mutating func repeatForwards(_ count: Int) {
+        for forward in forwards[..<count] {
+            for number in forward.sequenceNumbers where writes[number]?.attempt?.sequence == forward.sequence {
+                writes.wait(number)
+            }
+        }
+        forwards.removeFirst(count)
+    }
+
+    /// Sends a forward that every leader refuses, because it is for no term. It travels behind the others, so its answer shows
+    /// which of them were lost, and which were only slow.
+    @inline(never)
+    private mutating func probe(_ local: inout LocalNode) {
+        guard !forwards.isEmpty, let leader = local.core.leader, leader != local.id else { return }
+        (forwardSequence, quietSince) = (forwardSequence + 1, local.now)
+        local.send(.forward(Forward(term: .zero, start: local.start, sequence: forwardSequence, commands: [])), to: leader)
     }
 
     /// - Parameter attempt: its index is the first one's.
@@ -191,10 +213,13 @@ struct Proposals: Sendable {
     // MARK: The leader's answers
 
     mutating func receive(_ answer: ForwardAnswer, _ local: inout LocalNode) {
-        guard answer.start == local.start, let place = forwards.firstIndex(where: { $0.sequence == answer.sequence }) else {
-            return
-        }
-        let sequenceNumbers = forwards.remove(at: place).sequenceNumbers
+        guard answer.start == local.start else { return }
+        // The leader answers in order.
+        let lostCount = forwards.firstIndex { $0.sequence >= answer.sequence } ?? forwards.count
+        if lostCount > 0 { repeatForwards(lostCount) }
+        guard forwards.first?.sequence == answer.sequence else { return }
+        quietSince = local.now
+        let sequenceNumbers = forwards.removeFirst().sequenceNumbers
         if case .refused = answer.result {
             // The same leader would refuse again at once.
             isBlocked = true
@@ -358,10 +383,11 @@ struct Proposals: Sendable {
                 end(sequenceNumber, write, .cutOff, .timedOut, &local)
             } else if let applied = write.applied {
                 asked = max(asked ?? .zero, applied.index)
-            } else if let attempt = write.attempt, isSilent(attempt, local) {
+            } else if let attempt = write.attempt, attempt.term != local.core.term {
                 writes.wait(sequenceNumber)
             }
         }
+        if local.now.milliseconds(since: quietSince) >= local.settings.retryMilliseconds { probe(&local) }
         guard let asked, local.now.milliseconds(since: askedAt) >= local.settings.retryMilliseconds else { return }
         askedAt = local.now
         askEverywhere(upTo: asked, &local)
@@ -382,6 +408,8 @@ struct Proposals: Sendable {
         overloadedAt = nil
         enterTerm(of: local)
         guard local.core.leader != nil else { return }
+        // The same leader is back after a broken connection.
+        probe(&local)
         for sequenceNumber in writes.sequenceNumbers {
             guard let write = writes[sequenceNumber] else { continue }
             if let applied = write.applied {

@@ -162,12 +162,9 @@ struct Reads: Sendable {
         if local.isCutOff { refuseWaiting(&local) }
         expire(&local)
         ask(&local)
-        // A request or its answer may have been lost; another round confirms the earlier ones too.
-        if let oldest = rounds.first, local.now.milliseconds(since: oldest.askedAt) >= local.settings.retryMilliseconds {
-            unasked = asked.map(\.read) + unasked
-            asked = []
-            rounds = []
-            ask(&local)
+        // A request or its answer may have been lost, or may be slow. Another round confirms the earlier ones too.
+        if let newest = rounds.last, local.now.milliseconds(since: newest.askedAt) >= local.settings.retryMilliseconds {
+            if asked.isEmpty, bounded.isEmpty { rounds = [] } else { askForIndex(&local) }
         }
         if !bounded.isEmpty, rounds.isEmpty { askForIndex(&local) }
     }

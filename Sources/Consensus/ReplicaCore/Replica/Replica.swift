@@ -26,6 +26,7 @@ package struct Replica: Sendable {
     private var reads = Reads()
     private var logWrites = LogWriteWatch()
     private var applier: ApplySupervisor?
+    private var fitness = FitnessWatch()
     private var snapshots: Snapshots
     private var membership = Membership()
     private var newcomer = NewcomerProgress()
@@ -128,6 +129,7 @@ package struct Replica: Sendable {
         case .logFillsDisk: snapshots.cutLog(&local)
         case .logSpace(let byteCount): snapshots.limitLog(spareByteCount: byteCount, &local)
         case .receptionOpened(let id, let chunkCount): snapshots.receptionOpened(id, chunkCount, &local)
+        case .chunkArriving(let node): snapshots.chunkArriving(from: node, at: local.now)
         case .chunkStored(let id, let number): snapshots.chunkStored(id, number, &local)
         case .receptionFinished(let id): snapshots.receptionFinished(id, &local)
         case .receptionFailed(let id, let failure): snapshots.receptionFailed(id, failure, &local)
@@ -236,7 +238,8 @@ package struct Replica: Sendable {
             logWrites.watch(&local)
             local.askForClocks()
             local.watchPeers()
-            if applier?.isDue(at: local.now) == true { applier?.look(snapshots.logSizes, &leadershipTransfer, &local) }
+            if applier?.isDue(at: local.now) == true { applier?.look(snapshots.logSizes, &local) }
+            fitness.tick(&leadershipTransfer, &local)
         } else {
             local.foundAloneIfDue()
         }
@@ -385,7 +388,7 @@ package struct Replica: Sendable {
         case .tick, .received, .connected, .connectionLost, .refused, .refusedBy, .mistaken, .turnedAway, .unreachable,
             .logWritten, .logFetched, .logFailed, .applied, .applyFailed, .bodies, .freeSpace, .snapshotTaken, .snapshotFailed,
             .snapshotOutdated, .logFillsDisk, .receptionOpened, .storeChecked, .storeCorrupt, .checkStores, .recalled,
-            .wallClock, .observed, .logSpace, .halt, .confirmPromotion, .decided,
+            .wallClock, .observed, .logSpace, .halt, .confirmPromotion, .decided, .chunkArriving,
             .chunkStored, .receptionFinished, .receptionFailed, .chunkUnreadable, .installed, .installFailed, .founded, .stop:
             break
         }

@@ -4,6 +4,8 @@ package struct ChunkWindow: Sendable {
     package static let countMax = 12
     /// About the time that one such chunk takes at that rate.
     private static let millisecondsPerChunk: UInt64 = 7
+    /// On a narrow link, more would only queue, and the sender would hear nothing while the last ones pass.
+    private static let millisecondsMax: UInt64 = 3000
 
     /// All chunks before this one have been asked for.
     var askedEnd: UInt64 = 0
@@ -13,7 +15,10 @@ package struct ChunkWindow: Sendable {
     private var timed: (chunk: UInt64, askedAt: ClockReading)?
     private var roundTripMilliseconds: UInt64?
 
-    var count: UInt64 { min(1 + (roundTripMilliseconds ?? 0) / Self.millisecondsPerChunk, UInt64(Self.countMax)) }
+    var count: UInt64 {
+        let time = max(roundTripMilliseconds ?? 0, 1)
+        return min(1 + time / Self.millisecondsPerChunk, max(2, Self.millisecondsMax / time), UInt64(Self.countMax))
+    }
 
     mutating func asked(for chunk: UInt64, at now: ClockReading) {
         if timed == nil { timed = (chunk, now) }

@@ -26,6 +26,8 @@ struct SnapshotReception: Sendable {
     var source: NodeID
     var stage = Stage.opening
     var window = ChunkWindow()
+    /// When part of a chunk last came.
+    var heardAt: ClockReading?
     /// It is being installed to replace a damaged state, and the log holds its last entry.
     var keepsLog = false
     /// Chunks with a wrong checksum in a row.
@@ -34,6 +36,11 @@ struct SnapshotReception: Sendable {
     static let damagedCountMax = 3
 
     var id: SnapshotID { offer.id }
+
+    /// Chunks are on their way, however slowly, so asking again would only send them twice.
+    func isArriving(_ local: LocalNode) -> Bool {
+        heardAt.map { local.now.milliseconds(since: $0) < local.settings.snapshots.chunkRetryMilliseconds } ?? false
+    }
 
     /// How many of its chunks are stored, as a share.
     var receivedShare: Double {

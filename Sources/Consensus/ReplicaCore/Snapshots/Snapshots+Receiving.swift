@@ -25,6 +25,7 @@ extension Snapshots {
         }
         if let current = reception {
             if current.id == offer.id {
+                if current.source != sender { reception?.heardAt = nil }
                 reception?.source = sender
                 resume(&local)
                 return
@@ -48,7 +49,7 @@ extension Snapshots {
     /// Goes on where it stopped.
     private mutating func resume(_ local: inout LocalNode) {
         switch reception?.stage {
-        case .receiving(let chunk, _, isStoring: false): ask(for: chunk, &local)
+        case .receiving(let chunk, _, isStoring: false): if reception?.isArriving(local) == false { ask(for: chunk, &local) }
         case .whole: offerWhole(&local)
         case .opening, .receiving, .finishing, .installing, nil: break
         }
@@ -115,6 +116,10 @@ extension Snapshots {
         reception?.damagedCount = 0
         reception?.stage = .receiving(chunk: expected, askedAt: askedAt, isStoring: true)
         local.effects.append(.storeChunk(current.id, number: expected, bytes: chunk.bytes))
+    }
+
+    mutating func chunkArriving(from sender: NodeID, at now: ClockReading) {
+        if reception?.source == sender { reception?.heardAt = now }
     }
 
     mutating func chunkStored(_ id: SnapshotID, _ number: UInt64, _ local: inout LocalNode) {
@@ -192,7 +197,7 @@ extension Snapshots {
         guard let current = reception, case .receiving(let chunk, let askedAt, isStoring: false) = current.stage else { return }
         if !local.core.needs(current.offer.mark) {
             dropReception(&local)
-        } else if local.core.leader == current.source,
+        } else if local.core.leader == current.source, !current.isArriving(local),
             local.now.milliseconds(since: askedAt) >= local.settings.snapshots.chunkRetryMilliseconds
         {
             ask(for: chunk, &local)

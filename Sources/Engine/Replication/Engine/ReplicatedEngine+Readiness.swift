@@ -17,6 +17,9 @@ extension ReplicatedEngine {
         let site = status.topology.profile(of: node.identity.node).site
         readiness.readyPeerCount = ready.count
         readiness.hasReadyPeerInSite = ready.contains { $0.profile.site == site }
+        let fitter = ready.filter { $0.fitness < status.fitness }
+        (readiness.fitness, readiness.fitterPeerCount) = (status.fitness, fitter.count)
+        readiness.hasFitterPeerInSite = fitter.contains { $0.profile.site == site }
         return readiness
     }
 

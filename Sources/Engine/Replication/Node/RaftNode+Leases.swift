@@ -9,8 +9,9 @@ import Synchronization
 struct LeaseCalls {
     fileprivate typealias Call = (deadline: ContinuousClock.Instant, caller: CheckedContinuation<LeaseAnswer?, Never>)
 
-    /// Only for a lost message: a change of leader ends the wait at once.
-    fileprivate static let timeout = Duration.seconds(2)
+    /// A last resort: a change of leader, a broken connection and a dropped message all end the wait at once, and an answer may
+    /// need an entry that takes its time.
+    fileprivate static let timeout = Duration.seconds(10)
     /// In each direction. A node asks two questions at a time, and repeats those that time out.
     fileprivate static let countMax = 128
 

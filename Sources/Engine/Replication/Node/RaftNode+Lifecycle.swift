@@ -77,7 +77,7 @@ extension RaftNode {
         try? await group.shutdownGracefully()
     }
 
-    /// A leader that stops asks the voter that the plan prefers, or else the one that has most, to take over. Its clients
+    /// A leader that stops asks the voter that the plan prefers, or else the fittest one that has most, to take over. Its clients
     /// then wait for a round trip, not for an election.
     private func handOver() async {
         let successor: NodeID? = try? await loop.submit { [self] in
@@ -88,7 +88,7 @@ extension RaftNode {
             }
             let voters = replica.local.core.configuration.voters.filter { !replica.local.isApplyStalled(on: $0) }
             return replica.local.core.peers.filter { $0.node != identity.node && $0.isActive && voters.contains($0.node) }
-                .max { $0.match < $1.match }?.node
+                .max { (replica.local.fitness(of: $1.node), $0.match) < (replica.local.fitness(of: $0.node), $1.match) }?.node
         }.get()
         if let successor { _ = await perform(.transferLeadership(to: successor)) }
     }

@@ -38,6 +38,10 @@ extension RaftNode {
         case .diskStalled(let milliseconds):
             logger.error("The disk of the Raft log is not responding", metadata: ["milliseconds": "\(milliseconds)"])
         case .diskRecovered: logger.notice("The disk of the Raft log is responding again")
+        case .handsOver(let successor, let fitness):
+            logger.warning(
+                "Handing the leadership over to a fitter node",
+                metadata: ["to": "\(successor)", "fitness": "\(fitness.rawValue)"])
         case .problem(let node, let problem, let isOver): write(problem, of: node, isOver: isOver)
         case .snapshotSendFailed(let receiver, let result):
             logger.warning(

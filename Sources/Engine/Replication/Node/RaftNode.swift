@@ -329,7 +329,10 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
 
     private func makeBulkLanes() -> BulkLanes {
         guard let bulk = transport.bulk else { preconditionFailure("snapshots have a loop of their own") }
-        return BulkLanes(snapshots: SnapshotLane(bulk, logger: logger) { [unowned self] in post(.chunk($0)) }, bodies: bodies)
+        let snapshots = SnapshotLane(
+            bulk, logger: logger, onProgress: { [unowned self] in post(.event(.chunkArriving(from: $0))) },
+            onChunk: { [unowned self] in post(.chunk($0)) })
+        return BulkLanes(snapshots: snapshots, bodies: bodies)
     }
 
     func handle(_ event: ReplicaEvent) { replica.handle(event, at: BootClock.now) }

@@ -44,6 +44,7 @@ package struct RaftNodeStatus: Sendable {
         package var freeByteCount: UInt64?
         /// Why it is not healthy.
         package var problems: [NodeProblem] = []
+        package var fitness = Fitness.fit
         /// What it would need to take over, and the part of that which counts against a vote.
         package var lacks: Lacks = []
         package var obstacles: Lacks = []
@@ -91,6 +92,7 @@ package struct RaftNodeStatus: Sendable {
     package var lagMilliseconds: UInt64? { own?.lagMilliseconds }
     package var isDraining: Bool { own?.isDraining ?? false }
     package var isMarkedSlow: Bool { own?.isMarkedSlow ?? false }
+    package var fitness: Fitness { own?.fitness ?? .fit }
     private var own: Peer? { peers.first { $0.id == node } }
 
     /// What waits, and what the log and the snapshots take.
@@ -246,6 +248,7 @@ extension RaftNode {
                 lagEntries: replica.local.entriesBehind(node), bodies: replica.local.bodyReport(of: node))
             peer.freeByteCount = replica.local.freeByteCount(of: node)
             peer.problems = replica.local.problems(of: node, at: now).all
+            peer.fitness = replica.local.fitness(of: node)
             peer.connectionError = transport.trouble(with: node.rawValue)
             if node == identity.node { peer.appliedIndex = applied.index }
             peer.lagMilliseconds = replica.local.lagMilliseconds(of: node)

@@ -17,10 +17,16 @@ final class SnapshotLane: Sendable {
     private let transport: PeerTransport
     private let logger: Logger
     private let onChunk: @Sendable (PeerEnvelope) -> Void
+    private let onProgress: @Sendable (NodeID) -> Void
     private let waitingCount = Atomic(0)
+    private let reportedAt = Mutex(NIODeadline.distantPast)
 
     /// - Parameter onChunk: takes a chunk to where it is acted upon, which says `taken` there.
-    init(_ transport: PeerTransport, logger: Logger, onChunk: @escaping @Sendable (PeerEnvelope) -> Void) {
+    init(
+        _ transport: PeerTransport, logger: Logger, onProgress: @escaping @Sendable (NodeID) -> Void,
+        onChunk: @escaping @Sendable (PeerEnvelope) -> Void
+    ) {
+        self.onProgress = onProgress
         self.transport = transport
         self.logger = logger
         self.onChunk = onChunk
@@ -35,6 +41,14 @@ final class SnapshotLane: Sendable {
     }
 
     func taken() { waitingCount.subtract(1, ordering: .relaxed) }
+
+    /// Tells the replica ten times a second at most.
+    func receiving(from node: UInt64) {
+        let now = NIODeadline.now()
+        guard now >= reportedAt.withLock({ $0 }) + .milliseconds(100) else { return }
+        reportedAt.withLock { $0 = now }
+        onProgress(NodeID(node))
+    }
 
     /// A frame of the lane. - Returns: false if no peer says such a thing.
     func received(_ body: ByteBuffer, from peer: PeerIdentity) -> Bool {
@@ -67,6 +81,8 @@ final class BulkLanes: PeerTransportDelegate, Sendable {
         case .control, .log: false
         }
     }
+
+    func receivingSnapshot(from node: UInt64) { snapshots.receiving(from: node) }
 
     // The replica hears of peers by the control lane.
     func readCompleted() {}

@@ -122,7 +122,7 @@ extension Simulation {
             noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
             try sites.checkPause(decision, by: node)
         case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
-            .catchUpAbandoned,
+            .catchUpAbandoned, .handsOver,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:
             break
         }
