@@ -1,15 +1,18 @@
-"""The network between nodes: a process of its own that forwards their connections, and can delay, hold or cut each direction.
+"""The network between nodes: a process of its own that forwards their connections, and can narrow, delay, hold or cut each direction.
 
 A node's peers reach it at its proxied port. Who dials is told by the hello behind the opening of a connection (docs/formats/peer-frames.md).
 TCP repeats what a network loses, so that loss shows as bytes that come late and in order: a lossy link stalls, a dead one holds
 everything until it is healed, and connections may be cut then.
 
 Commands are lines of JSON on standard input, each answered by a line:
-    {"rules": [{"from": 1, "to": 2, "hold": true, "delay_ms": [20, 80], "loss": 0.05}], "cut": [[1, 2]]}
+    {"rules": [{"from": 1, "to": 2, "hold": true, "delay_ms": [20, 80], "loss": 0.05, "bytes_per_second": 1e6}], "cut": [[1, 2]]}
+    {"traffic": true}
+All connections of a link share its bandwidth, in turns. The second command changes nothing, and asks how much each link has carried.
 All links without a rule are healthy. TLS hides the hello, so a command may also name each node's process: "processes": [[1, 4711]].
 """
 
 import asyncio
+import collections
 import contextlib
 import json
 import os
@@ -27,6 +30,10 @@ CHUNK_BYTES = 64 * 1024
 # How much one direction of one connection keeps while it is delayed; the sender then sees a full socket.
 QUEUE_CHUNKS = 64
 LOSS_STALL_SECONDS = (0.2, 0.6)
+# What one connection sends on a narrow link before the next has its turn.
+TURN_BYTES = 16 * 1024
+# A narrow link makes up for so much lost time, so that it keeps its rate when this process wakes up late.
+CATCH_UP_SECONDS = 0.05
 NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
 
 
@@ -36,8 +43,12 @@ class Network:
         self.connections, self.processes, self.owners = set(), [], {}
         self.changed = asyncio.Event()
         self.counts = {"connections": 0, "held_chunks": 0, "delayed_chunks": 0, "lost_chunks": 0, "cut_connections": 0}
+        self.counts["narrowed_chunks"] = 0
+        self.carried, self.busy_until = collections.Counter(), collections.defaultdict(float)
 
     def apply(self, command):
+        if "traffic" in command:
+            return [[*link, count] for link, count in self.carried.items()]
         self.processes = command.get("processes", [])
         self.rules = {(rule["from"], rule["to"]): rule for rule in command.get("rules", [])}
         for pair in map(frozenset, command.get("cut", [])):
@@ -47,6 +58,17 @@ class Network:
         changed, self.changed = self.changed, asyncio.Event()
         changed.set()
         return self.counts
+
+    async def take(self, source, link):
+        """The next chunk of a connection, once the link has had the time to carry it."""
+        data = await source.read(TURN_BYTES if "bytes_per_second" in self.rules.get(link, {}) else CHUNK_BYTES)
+        if rate := self.rules.get(link, {}).get("bytes_per_second"):
+            now = asyncio.get_running_loop().time()
+            self.busy_until[link] = max(self.busy_until[link], now - CATCH_UP_SECONDS) + len(data) / rate
+            self.counts["narrowed_chunks"] += 1
+            await asyncio.sleep(self.busy_until[link] - now)
+        self.carried[link] += len(data)
+        return data
 
     async def pass_through(self, link, since):
         """Returns when a chunk that was read at `since` may leave on this link."""
@@ -104,7 +126,7 @@ class Connection:
         async def read():
             if first:
                 await queue.put((first, loop.time()))
-            while data := await source.read(CHUNK_BYTES):
+            while data := await self.network.take(source, link):
                 await queue.put((data, loop.time()))
             await queue.put((b"", loop.time()))
 
@@ -194,8 +216,14 @@ class Proxy:
 
     def apply(self, rules=(), cut=(), processes=()):
         """Replaces all rules. Returns what the proxy has counted so far."""
+        return self.ask({"rules": list(rules), "cut": [sorted(pair) for pair in cut], "processes": list(processes)})
+
+    def traffic(self):
+        """The bytes that each link has carried so far, by (sender, receiver)."""
+        return collections.Counter({(sender, receiver): count for sender, receiver, count in self.ask({"traffic": True})})
+
+    def ask(self, command):
         with self.lock:
-            command = {"rules": list(rules), "cut": [sorted(pair) for pair in cut], "processes": list(processes)}
             self.process.stdin.write(json.dumps(command) + "\n")
             self.process.stdin.flush()
             return json.loads(self.process.stdout.readline())
