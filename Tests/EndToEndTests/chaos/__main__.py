@@ -15,10 +15,10 @@ import traceback
 import types
 
 from support.cluster import Cluster
-from support.disk import SmallDisk
+from support.disk import SickDisks, SmallDisk
 
-from chaos import bodies, checkpoints, checks, counter, stores
-from chaos.faults import KINDS, RARE, Faults, draw_schedule
+from chaos import bodies, checkpoints, checks, counter, progress, stores
+from chaos.faults import KINDS, LASTING, RARE, Faults, draw_schedule
 from chaos.workload import BUCKETS, History, Load
 
 SMALL_DISK_NODE = 2
@@ -94,13 +94,14 @@ class Run:
             raft={"max_log_entries": self.options.max_log_entries}, storage={"reserved_bytes": RESERVED_BYTES},
             replication={"request_timeout_ms": REQUEST_TIMEOUT_MILLISECONDS, "bodies": BODY_SETTINGS},
         )
+        sick_disks = SickDisks(self.cluster)
         self.cluster.start()
-        for bucket in [*BUCKETS, bodies.BUCKET, checkpoints.BUCKET]:
+        for bucket in [*BUCKETS, bodies.BUCKET, checkpoints.BUCKET, progress.BUCKET]:
             reply = self.cluster.nodes[0].client().request("PUT", f"/{bucket}")
             assert reply.status == 200, reply
         self.checkpoints = checkpoints.Checkpoints(
             self.cluster.nodes, self.history, self.directory / "backups", self.options.seed, self.note)
-        self.faults = Faults(self.cluster, self.small_disks, self.note, self.options.seed, self.checkpoints)
+        self.faults = Faults(self.cluster, self.small_disks, sick_disks, self.note, self.options.seed, self.checkpoints)
         self.load = Load(
             self.cluster.nodes, self.history, self.options.seed, self.options.clients, self.options.pause_ms / 1000)
         self.body_load = bodies.BodyLoad(
@@ -132,14 +133,27 @@ class Run:
                 _, _, what, item = heapq.heappop(events)
                 if what == "end":
                     item()
+                elif item.kind in LASTING:
+                    # Faults that began late have not ended yet.
+                    self.end_faults(events)
+                    self.faults.begin(item)
+                    # The schedule waits for one that took longer than planned, so that no other fault is lost.
+                    begin = max(begin, time.monotonic() - item.end)
+                    break
                 elif ending := self.faults.begin(item):
                     heapq.heappush(events, (now + item.end - item.begin, next(order), "end", ending))
             self.look_for_dead()
             self.faults.kill_after_snapshots()
             time.sleep(0.02)
-        for _, _, what, item in sorted(events, key=lambda event: event[:2]):
+        self.end_faults(events)
+
+    @staticmethod
+    def end_faults(events):
+        events.sort()
+        for _, _, what, item in events:
             if what == "end":
                 item()
+        events[:] = [event for event in events if event[2] != "end"]
 
     def look_for_dead(self):
         for node in self.cluster.nodes:
@@ -208,6 +222,7 @@ class Run:
                 self.problem(f"there was no fault of the kind {kind}")
         for kinds_of, figure in (
             (("isolate", "halves", "one-way"), "held_chunks"), (("delay",), "delayed_chunks"), (("loss",), "lost_chunks"),
+            (("narrow-link",), "narrowed_chunks"),
         ):
             if any(counts[kind] for kind in kinds_of) and not network[figure]:
                 self.problem(f"{kinds_of} held up nothing")

@@ -1,6 +1,7 @@
 """The schedule of faults, drawn from the seed, and what each does to a running cluster."""
 
 import collections
+import contextlib
 import dataclasses
 import itertools
 import os
@@ -8,10 +9,13 @@ import random
 import shutil
 import signal
 import threading
+import time
 
 from support import bodies
 from support.bulk import put_many
 from support.cluster import wait_until
+
+from chaos.progress import Progress
 
 # Kinds, and for how many seconds each lasts. The election timeout is one to two seconds.
 KINDS = {
@@ -25,6 +29,9 @@ KINDS = {
     "delay": (3.0, 7.0),
     "loss": (3.0, 7.0),
     "full-disk": (3.0, 6.0),
+    "full-part": (7.0, 8.0),
+    "sick-part": (7.0, 8.0),
+    "narrow-link": (7.0, 8.0),
     "rot": (0.1, 1.0),
     "checkpoint": (4.0, 6.0),
     "wipe": (4.0, 4.0),
@@ -32,10 +39,18 @@ KINDS = {
 }
 # Kinds that have their own times.
 RARE = ("wipe", "far-behind")
+# Kinds that occur alone, and last until the healthy nodes have shown progress.
+LASTING = ("full-part", "sick-part", "narrow-link")
+# Kinds that come first, so that a run of one minute has them whatever its seed.
+OPENING = (*LASTING, "kill", "isolate")
+# What the faults of one part of a node's data do, in turns.
+FULL_PARTS = ["store", "log", "bodies"]
+SICK_PARTS = [("log", "hanging"), ("bodies", "hanging"), ("store", "hanging"), ("bodies", "failing")]
+NARROW_BYTES_PER_SECOND = 1_000_000
 # More than the log keeps behind a snapshot. A node takes one a minute at most, and none in its first minute: the others are not stopped.
 FAR_BEHIND_COUNT, FAR_BEHIND_BYTES = 1150, 128 * 1024
 FAR_BEHIND_BUCKET = "far-behind"
-STOPPING_PROCESSES = ("kill", "kill-all", "restart", "full-disk", "checkpoint")
+STOPPING_PROCESSES = ("kill", "kill-all", "restart", "full-disk", "checkpoint", *LASTING)
 QUIET_SECONDS = (1.0, 3.0)
 # How often the leader is chosen where a fault wants one node.
 LEADER_SHARE = 0.6
@@ -60,17 +75,23 @@ def draw_schedule(seed, seconds, kinds, wipe=False, far_behind_every=1200):
     """Faults by their begin. Every kind comes once before one comes again; the last seconds are quiet."""
     generator, numbers = random.Random(seed), itertools.count()
     # Its window is a matter of milliseconds, so it gets three tries for each one of the others.
-    kinds = [*kinds, "checkpoint", "checkpoint"] if "checkpoint" in kinds else kinds
-    schedule, bag, now = [], [], generator.uniform(*QUIET_SECONDS)
+    repeated = ["checkpoint", "checkpoint"] if "checkpoint" in kinds else []
+    bag = repeated + sorted(generator.sample(kinds, len(kinds)), key=lambda kind: kind in OPENING)
+    kinds = kinds + repeated
+    schedule, now = [], generator.uniform(*QUIET_SECONDS)
     while True:
         if not bag:
             bag = generator.sample(kinds, len(kinds))
         kind = bag.pop()
         duration = generator.uniform(*KINDS[kind])
+        if kind in LASTING:
+            now = max([now, *(fault.end + QUIET_SECONDS[0] for fault in schedule)])
         if now + duration > seconds - 1:
             break
         schedule.append(Fault(next(numbers), kind, now, now + duration, random.Random(generator.getrandbits(64))))
-        if generator.random() < OVERLAP_SHARE and duration > 1:
+        if kind in LASTING:
+            now += duration + QUIET_SECONDS[0]
+        elif generator.random() < OVERLAP_SHARE and duration > 1:
             now += generator.uniform(0.3, duration / 2)
         else:
             now += duration + generator.uniform(*QUIET_SECONDS)
@@ -91,8 +112,8 @@ def draw_schedule(seed, seconds, kinds, wipe=False, far_behind_every=1200):
 class Faults:
     """Begins and ends faults on a cluster. One thread."""
 
-    def __init__(self, cluster, small_disks, note, seed, checkpoints):
-        self.checkpoints = checkpoints
+    def __init__(self, cluster, small_disks, sick_disks, note, seed, checkpoints):
+        self.checkpoints, self.sick_disks, self.seed = checkpoints, sick_disks, seed
         self.cluster, self.small_disks, self.note = cluster, small_disks, note
         self.counts, self.skipped = collections.Counter(), collections.Counter()
         self.rules = {}
@@ -264,16 +285,20 @@ class Faults:
         def end():
             self.small_disks[node.number].clear()
             del self.busy[node.number]
-            status = node.status()
-            code = node.ended()
-            self.note(f"room for node {node.number}, which has {'ended with ' + str(code) if code is not None else 'gone on'}")
-            if code is not None or (status and status["state"] == "stopped"):
-                node.kill()
-                node.start()
-                self.note(f"started node {node.number} after its full disk")
+            self.revive(node)
             self.forgiven.discard(node.number)
 
         return end
+
+    def revive(self, node):
+        """A fault of its disk may have stopped the node."""
+        status = node.status()
+        code = node.ended()
+        self.note(f"healed the disk of node {node.number}, which has {'ended with ' + str(code) if code is not None else 'gone on'}")
+        if code is not None or (status and status["state"] == "stopped"):
+            node.kill()
+            node.start()
+            self.note(f"started node {node.number} after the fault of its disk")
 
     def rot(self, fault):
         node, generator = self.rotting, fault.generator
@@ -315,6 +340,48 @@ class Faults:
             self.note(f"node {node.number} was refused under its old id, and is left out")
 
         return end
+
+    # Lasting faults. They are over when they return.
+
+    def full_part(self, fault):
+        part = FULL_PARTS[self.counts[fault.kind] % len(FULL_PARTS)]
+        # With an eighth of the reserve left, a node refuses even deletions. Without any room its own writes fail too.
+        room = 0 if self.counts[fault.kind] % 2 else self.cluster.storage["reserved_bytes"] // 8
+        return self.limp(fault, f"full {part} with {room} bytes left", lambda node: self.sick_disk(node, part, "full", room))
+
+    def sick_part(self, fault):
+        part, how = SICK_PARTS[(self.seed + self.counts[fault.kind]) % len(SICK_PARTS)]
+        return self.limp(fault, f"{how} {part}", lambda node: self.sick_disk(node, part, how))
+
+    @contextlib.contextmanager
+    def sick_disk(self, node, *fault):
+        with self.sick_disks.fault(node, *fault):
+            yield
+        self.revive(node)
+
+    def narrow_link(self, fault):
+        @contextlib.contextmanager
+        def narrow(node):
+            end = self.network(fault, "narrow links", self.between([node.number]), {"bytes_per_second": NARROW_BYTES_PER_SECOND})
+            try:
+                yield
+            finally:
+                end()
+
+        return self.limp(fault, "narrow links", narrow, is_node_healthy=True, with_bodies=False)
+
+    def limp(self, fault, what, condition, is_node_healthy=False, with_bodies=True):
+        """Keeps one node in a condition until the healthy nodes have shown progress. The first fault of each kind hits the leader."""
+        end = time.monotonic() + fault.end - fault.begin
+        self.cluster.wait_until_ready(120, self.running())
+        node = self.choose(fault) if self.counts[fault.kind] else self.cluster.wait_for_leader()
+        healthy = [each for each in self.running() if is_node_healthy or each is not node]
+        what = f"{what} on node {node.number}, {'the leader' if node is self.cluster.leader() else 'a follower'}"
+        with Progress(healthy, f"fault-{fault.number}", with_bodies) as progress:
+            self.note(what)
+            with condition(node):
+                self.note(progress.demand(what, not_before=end))
+        return lambda: None
 
     # The network.
 
