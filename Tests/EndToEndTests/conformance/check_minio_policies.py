@@ -161,7 +161,9 @@ def operations(bucket):
 def admitted(server, key, buckets):
     """The names of what the key may do. None stands for no key."""
     signing = {"access_key": key, "secret_key": SECRET} if key else {"sign": False}
-    names = {f"{name}: ListBuckets" for name in re.findall(r"<Name>(.*?)</Name>", raw(server, "GET", "/", **signing).body.decode())}
+    listed = re.findall(r"<Name>(.*?)</Name>", raw(server, "GET", "/", **signing).body.decode())
+    # The operator deletes the migration's own bucket at the end.
+    names = {f"{name}: ListBuckets" for name in listed if not name.startswith("rustfs-migrate-")}
     for bucket in buckets:
         for name, request in operations(bucket).items():
             reply = raw(server, *request, **signing)
