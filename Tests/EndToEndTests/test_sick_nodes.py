@@ -122,3 +122,11 @@ def test_a_follower_whose_log_hangs_says_so_and_is_not_ready(start):
         wait_until(lambda: sick.admin("/health/ready")[0] == 503, PATIENCE, "the node is not ready")
     cluster.wait_until_ready()
     wait_for_status(sick, "GET", "/app/key", 200)
+
+
+def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
+    cluster, disks, (sick, *sound) = start()
+    with disks.fault(sick, "store", "hanging"):
+        wait_until(lambda: any(map(leads, sound)), PATIENCE, "a sound node leads")
+        wait_for_problem(sound[0], sick, "store_disk_failing")
+    cluster.wait_until_ready()

@@ -94,9 +94,9 @@ struct DiskHealthTests {
             ]
             for (code, counts) in cases {
                 fixture.disk.inject(.failure(code), atNext: "fdatasync")
-                #expect((store.probeDisk() != nil) == counts, "\(code)")
+                #expect((DiskProbe.fault(in: store.testDisk) != nil) == counts, "\(code)")
                 #expect(try !fixture.disk.exists("\(StoreFixture.root)/PROBE"))
-                #expect(store.probeDisk() == nil)
+                #expect(DiskProbe.fault(in: store.testDisk) == nil)
             }
         }
     }
@@ -106,7 +106,7 @@ struct DiskHealthTests {
         try await StoreFixture.run { fixture in
             let store = try fixture.open()
             try fixture.disk.unlink("\(StoreFixture.root)/START")
-            #expect(store.probeDisk() == nil)
+            #expect(DiskProbe.fault(in: store.testDisk) == nil)
             #expect(try !fixture.disk.exists("\(StoreFixture.root)/PROBE"))
         }
     }

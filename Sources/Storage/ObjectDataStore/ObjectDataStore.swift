@@ -20,7 +20,7 @@ package final class ObjectDataStore: Sendable {
     package let origin: UInt64
     package let threads: NIOThreadPool
     package let failedReads = FailedReads()
-    let probe = DiskProbe()
+    package let probe = DiskProbe()
     let heldOrphans = Atomic<Int>(0)
 
     private let nextSequence = Atomic<UInt64>(0)

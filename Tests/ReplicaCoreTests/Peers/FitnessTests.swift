@@ -6,7 +6,9 @@ import Testing
 @Suite("An unfit node does not lead while a fitter one can")
 struct FitnessTests {
     private static let full = HealthObservation.lacks(.diskSpace, among: .diskSpace)
-    private static let faults: [HealthObservation] = [.disk(isFull: true), .bodyDisk(isFailing: true), full]
+    private static let faults: [HealthObservation] = [
+        .disk(isFull: true), .bodyDisk(isFailing: true), .storeDisk(isFailing: true), full,
+    ]
 
     private func ready() throws -> (TestCluster, TestNode) {
         var settings = TestCluster.settings

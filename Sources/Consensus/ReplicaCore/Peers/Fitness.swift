@@ -9,12 +9,14 @@ package enum Fitness: String, Comparable, Sendable, CaseIterable {
     case withoutBodies = "without_bodies"
     /// It is into its reserve, and refuses ordinary writes.
     case full
-    /// It cannot write its log, apply it, or trust its store.
+    /// It cannot write its log, apply it, or read or trust its store.
     case stalled
+
+    private static let stalling: NodeProblems = [.logStalled, .applyStalled, .storeDiskFailing, .storeDamaged]
 
     /// - Parameter problems: with the bits of its `Lacks`.
     init(_ problems: NodeProblems) {
-        if problems.contains(.logStalled) || problems.contains(.applyStalled) || problems.contains(.storeDamaged) {
+        if problems.rawValue & Self.stalling.rawValue != 0 {
             self = .stalled
         } else if Lacks(rawValue: problems.rawValue).contains(.diskSpace) {
             self = .full

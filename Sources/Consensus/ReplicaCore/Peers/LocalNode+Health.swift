@@ -11,6 +11,7 @@ struct OwnHealth: Sendable {
     var isOutsideStoreMissing = false
     var isDiskFull = false
     var isBodyDiskFailing = false
+    var isStoreDiskFailing = false
     var logStalledUntil = ClockReading.zero
     /// A leader has referred to entries that this node had acknowledged, and does not have.
     var hasLostEntries = false
@@ -62,6 +63,7 @@ extension LocalNode {
             if peers.own.isDiskFull || peers.own.lacks.contains(.diskSpace) { found.insert(.diskFull) }
             if core.isApplyStalled { found.insert(.applyStalled) }
             if peers.own.isBodyDiskFailing { found.insert(.bodyDiskFailing) }
+            if peers.own.isStoreDiskFailing { found.insert(.storeDiskFailing) }
             if now < peers.own.logStalledUntil { found.insert(.logStalled) }
             if isClockOff { found.insert(.clockOff) }
             if store.damage != nil { found.insert(.storeDamaged) }
@@ -133,6 +135,7 @@ extension LocalNode {
         case .outsideStore(let isMissing): peers.own.isOutsideStoreMissing = isMissing
         case .disk(let isFull): peers.own.isDiskFull = isFull
         case .bodyDisk(let isFailing): peers.own.isBodyDiskFailing = isFailing
+        case .storeDisk(let isFailing): peers.own.isStoreDiskFailing = isFailing
         case .lacks(let found, let examined): peers.own.lacks = peers.own.lacks.subtracting(examined).union(found)
         case .lostBodies(let exist): peers.own.hasLostBodies = exist
         case .noConnection(let node): searchAddress(of: node)

@@ -19,6 +19,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
     case applyStalled = 14
     case bodyDiskFailing = 15
     case logStalled = 30
+    case storeDiskFailing = 31
 
     /// For documents, labels of metrics, and the log.
     package var name: String {
@@ -40,6 +41,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .applyStalled: "apply_stalled"
         case .bodyDiskFailing: "body_disk_failing"
         case .logStalled: "log_stalled"
+        case .storeDiskFailing: "store_disk_failing"
         }
     }
 
@@ -65,6 +67,7 @@ package enum NodeProblem: UInt8, Hashable, Sendable, CaseIterable {
         case .applyStalled: "It has stopped applying writes, so it sends its clients away. Check the disk of kv_path."
         case .bodyDiskFailing: "It cannot read or write large objects. Check the disk of mx_path."
         case .logStalled: "Writes to its Raft log do not finish. Check the disk of log_dir."
+        case .storeDiskFailing: "It cannot read its stored metadata. Check the disk of kv_path."
         }
     }
 
@@ -106,6 +109,7 @@ package enum HealthObservation: Hashable, Sendable {
     case disk(isFull: Bool)
     /// Whether the disk of the large bodies returns errors or hangs.
     case bodyDisk(isFailing: Bool)
+    case storeDisk(isFailing: Bool)
     /// What this node lacks, of the things that were looked at.
     case lacks(Lacks, among: Lacks)
     /// Whether the state has bodies that a promotion has marked as lost.

@@ -11,29 +11,7 @@ extension ObjectDataStore {
         }
     }
 
-    /// Probes the disk, and fails while that returns errors or hangs.
-    /// - Parameter report: is told of each change.
     package func diskWorker(report: @escaping @Sendable (_ isFailing: Bool) -> Void = { _ in }) -> Worker {
-        Worker("body-disk", WorkerSchedule(every: DiskHealth.tick), state: false) { [self] wasFailing, _ in
-            watchDisk(mayProbe: true)
-            let fault = diskHealth.fault
-            if wasFailing != (fault != nil) {
-                wasFailing.toggle()
-                report(wasFailing)
-            }
-            switch fault {
-            case nil: return .idle
-            case .hang?: throw EngineError(.ioError, "the disk of mx_path hangs")
-            case .error(let reason)?: throw EngineError(.ioError, "the disk of mx_path fails: \(reason)")
-            }
-        } stop: { [self] _ in
-            // The last probe must end before the directory is released. The worker's own task is cancelled, and cannot sleep.
-            await Task { [self] in
-                while diskHealth.isProbing {
-                    try? await Task.sleep(for: .milliseconds(10))
-                    watchDisk(mayProbe: false)
-                }
-            }.value
-        }
+        probe.worker("body-disk", directory: "mx_path", report: report, test: testDisk)
     }
 }

@@ -144,8 +144,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
             node.report(isFull ? .diskSpace : [], among: .diskSpace)
         }
         space.watchSnapshot(of: node, threads: readThreads)
-        let disk = files.store.diskWorker { [node] in node.post(.event(.observed(.bodyDisk(isFailing: $0)))) }
-        workers.start(keeper.workers + [files.store.directoryWorker, disk])
+        workers.start(keeper.workers + [files.store.directoryWorker] + diskWorkers(files.store))
         return address
     }
 
