@@ -248,3 +248,27 @@ def test_a_replaced_secret_survives_an_earlier_and_then_a_later_backup(own_clust
     for day in ("monday", "friday"):
         restore(node, tmp_path / f"{day}.snap")
         assert (reads(node, leaked), reads(node, (leaked[0], "fresh-secret"))) == (False, True)
+
+
+def test_a_backup_of_a_sibling_from_an_older_backup_revives_nothing(own_cluster, tmp_path):
+    origin, _, iam = serving(own_cluster)
+    keys = make_user(origin, "app", EVERYTHING)
+    create(origin, tmp_path / "monday.snap")
+    iam.delete_access_key(UserName="app", AccessKeyId=keys[0])
+    create(origin, tmp_path / "tuesday.snap")
+
+    def restored(day, write_count):
+        cluster = own_cluster(1, security=origin.cluster.security)
+        node = cluster.nodes[0]
+        assert restore_offline(tmp_path / f"{day}.snap", node.data, "--config", node.configuration_path).returncode == 0
+        cluster.start()
+        node.address = "127.0.0.1", node.s3_port
+        s3 = make_client(node)
+        for _ in range(write_count):
+            s3.put_object(Bucket="files", Key="filler")
+        return node
+
+    create(restored("monday", 20), tmp_path / "sibling.snap")
+    production = restored("tuesday", 40)
+    assert restore(production, tmp_path / "sibling.snap") == {("key", keys[0]): "disabled"}
+    assert not reads(production, keys)

@@ -30,7 +30,7 @@ extension OpenedBackup {
     /// - Parameter state: this file's, without amendments.
     func inheritedAccess(in state: RocksDBSnapshot) throws(BackupError) -> InheritedAccess {
         try BackupError.reading(state) { saved throws(MetadataReadError) in
-            try InheritedAccess(from: saved, created: header.created, index: header.index)
+            try InheritedAccess(from: saved, cluster: header.cluster?.id, created: header.created, index: header.index)
         }
     }
 }

@@ -5,24 +5,26 @@ package import KeyValueStore
 /// What still matches them was not decided in this cluster. A later backup of the original may therefore replace it.
 package struct InheritedAccess: Sendable {
     private static let keyPrefix = "inherited/"
-    private static let headCount = 3
+    private static let headCount = 4
     private static let numberCountMax = AccessLimits.valueByteCountMax / 8
 
-    /// When the first of a row of ever later backups was made. This cluster's own backups have the same in their records.
+    /// When the first of a row of ever later backups was made.
     private var origin: UInt64
     /// Of the last backup in that row.
     private let created: UInt64
     private let index: UInt64
     /// By the fingerprints of their keys.
     private var fingerprints: [UInt64: UInt64] = [:]
-    /// The `origin` in the backup's own records.
-    private var savedOrigin: UInt64?
+    /// Stands for the cluster that made the backup: its id, which single nodes lack, and its own `origin`.
+    private let source: UInt64
 
     /// What a backup hands down.
-    package init(from saved: MetadataReader<some KeyValueReader>, created: UInt64, index: UInt64) throws(MetadataReadError) {
+    package init(
+        from saved: MetadataReader<some KeyValueReader>, cluster: UInt64?, created: UInt64, index: UInt64
+    ) throws(MetadataReadError) {
         (origin, self.created, self.index) = (created, created, index)
         var records = try AccessRecords(saved)
-        savedOrigin = Self.take(from: &records)?.origin
+        source = (cluster ?? 0) ^ (Self.take(from: &records)?.origin ?? 0)
         var values = records.all
         for name in try saved.bucketNames().values {
             guard let bucket = try saved.bucket(named: name) else { continue }
@@ -34,7 +36,7 @@ package struct InheritedAccess: Sendable {
 
     private init?(_ numbers: [UInt64]) {
         guard numbers.count >= Self.headCount else { return nil }
-        (origin, created, index) = (numbers[0], numbers[1], numbers[2])
+        (origin, created, index, source) = (numbers[0], numbers[1], numbers[2], numbers[3])
         for place in stride(from: Self.headCount + 1, to: numbers.count, by: 2) {
             fingerprints[numbers[place - 1]] = numbers[place]
         }
@@ -55,7 +57,7 @@ package struct InheritedAccess: Sendable {
 
     /// Nil unless this backup is a later one of the cluster that `base` came from. One wrong clock cannot make it so.
     func following(_ base: InheritedAccess) -> InheritedAccess? {
-        guard created > base.created, index > base.index, savedOrigin != base.origin else { return nil }
+        guard source == base.source, created > base.created, index > base.index else { return nil }
         var next = self
         next.origin = base.origin
         return next
@@ -83,7 +85,7 @@ package struct InheritedAccess: Sendable {
         let records = try AccessRecords(state)
         var numbers: [UInt64] = []
         if let inherited, !inherited.fingerprints.isEmpty {
-            numbers = [inherited.origin, inherited.created, inherited.index]
+            numbers = [inherited.origin, inherited.created, inherited.index, inherited.source]
             for (slot, value) in inherited.fingerprints.sorted(by: { $0.key < $1.key }) { numbers += [slot, value] }
             if records.byteCount + 9 * numbers.count > AccessLimits.byteCountMax { numbers = [] }
         }
