@@ -1,11 +1,13 @@
 """A node with a full, hanging or slow disk, or with narrow links, does not stop the others."""
 
+import grpc
 import pytest
 from support.admin import rustfs_admin
+from support.clients import make_client, make_user
 from support.cluster import wait_until
 from support.disk import SickDisks
 from support.narrow import burst, narrow
-from support.rpc import Store
+from support.rpc import Store, messages
 
 PATIENCE = 30
 RESERVED_BYTES = 64 << 20
@@ -130,3 +132,21 @@ def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
         wait_until(lambda: any(map(leads, sound)), PATIENCE, "a sound node leads")
         wait_for_problem(sound[0], sick, "store_disk_failing")
     cluster.wait_until_ready()
+
+
+def test_a_user_renews_through_a_follower_that_is_behind_until_it_is_revoked(start):
+    _, disks, (leader, behind, _) = start()
+    leader.address = "127.0.0.1", leader.s3_port
+    keys = make_user(leader, "app", {"Action": "s3:*"})
+    store = Store(behind.grpc_address, keys)
+    lease = store.GrantLease(ttl_ms=60_000).lease
+
+    def renew(seconds):
+        return next(store.KeepAlive(stream=iter([messages.KeepAliveRequest(leases=[lease])]), timeout=seconds)).results[0].ttl_ms
+
+    with disks.fault(behind, "log", "hanging"):
+        assert leader.client().request("PUT", "/app/key", body=b"x").status == 200
+        assert renew(PATIENCE) == 60_000
+        make_client(leader, service="iam").delete_access_key(UserName="app", AccessKeyId=keys[0])
+        with pytest.raises(grpc.RpcError):
+            renew(2)

@@ -35,7 +35,9 @@ extension Examination {
             let severity: Finding.Severity =
                 node.role == "learner" && !node.isAlive || node.status == "lagging" ? .warning : .failure
             // A node's own report says more about these.
-            let covered = unexamined.contains(node.id) ? [] : ["disk_full", "master_key_missing", "stopped", "store_damaged"]
+            let covered =
+                unexamined.contains(node.id)
+                ? [] : ["disk_full", "no_room_to_restore", "master_key_missing", "stopped", "store_damaged"]
             for problem in node.problems ?? [] where !covered.contains(problem.code) {
                 if problem.code == "no_leader", lacksLeader { continue }
                 let checks: [String: Finding.Check] = ["disk_full": .space, "clock_off": .clocks, "master_key_missing": .keys]

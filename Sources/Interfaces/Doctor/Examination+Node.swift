@@ -82,7 +82,9 @@ extension Examination {
     }
 
     mutating func checkSupplies(_ own: ClusterStatusDocument) {
-        for disk in own.disks ?? [] where disk.state != .ok {
+        let restoreWait = own.node(own.nodeId)?.problems?.first { $0.code == "no_room_to_restore" }
+        if let restoreWait { add(.failure, .space, on: own.nodeId, restoreWait.message, see: "backup.md#room-for-a-restore") }
+        for disk in own.disks ?? [] where disk.state != .ok && restoreWait == nil {
             let isFull = disk.state == .full
             let figures = "\(disk.freeBytes >> 20) MiB free, \(disk.requiredBytes >> 20) MiB required\(disk.inodeRemark)"
             add(

@@ -114,9 +114,13 @@ extension MetadataService {
     private func authenticateHolder(_ context: GRPCContext) async throws(GRPCStatus) -> S3Identity {
         do throws(S3Error) {
             let caller = try await newestCaller(context)
-            try await access.confirm(caller.identity)
+            try await confirm(holder: caller.identity)
             return caller.identity
         } catch { throw GRPCStatus(error) }
+    }
+
+    private func confirm(holder: S3Identity) async throws(S3Error) {
+        try await access.confirm(holder) { await coordinator.leases.hasNewestAccess() }
     }
 
     func keepAlive(
@@ -136,7 +140,7 @@ extension MetadataService {
             }
             // A client that does not read leaves the references, times and results waiting here.
             try await requests.keep(128 * count + 8 * (next?.leases.count ?? 0))
-            do throws(S3Error) { try await access.confirm(holder) } catch { throw GRPCStatus(error) }
+            do throws(S3Error) { try await confirm(holder: holder) } catch { throw GRPCStatus(error) }
             let references: [LeaseReference] = batch.joined().map(holder.reference(toLease:))
             var times: ArraySlice<LeaseTime>
             do throws(EngineError) { times = try await coordinator.leases.keepAlive(references)[...] } catch {

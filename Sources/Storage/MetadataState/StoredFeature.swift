@@ -24,6 +24,8 @@ package enum StoredFeature: Sendable {
     case amendments
     /// Former notification rules in the change feed, and cursors for single keys.
     case pendingEvents
+    /// A leader answers a lease question without leases with the version of its access records.
+    case accessQuestions
     /// The record of the last good backup.
     case lastBackup
     /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
@@ -45,7 +47,7 @@ package enum StoredFeature: Sendable {
         case .partLists: .tenants
         case .userLeases: .tenants
         case .amendments: .tenants
-        case .pendingEvents: .safeDefaults
+        case .pendingEvents, .accessQuestions: .safeDefaults
         case .lastBackup: .lastBackup
         case .storeCalls: .storeCalls
         }

@@ -21,7 +21,8 @@ struct TakeoverTests {
     func replacement(observation: HealthObservation, words: String) throws {
         let cluster = try TestCluster.east(learners: ["east"])
         let (leader, victim, other) = (try #require(cluster.leader), cluster.followers[0], cluster.followers[1])
-        observe(observation, on: [cluster[4], leader], in: cluster)
+        // A leader without space would hand over.
+        observe(observation, on: [cluster[4], words.contains("disk") ? other : leader], in: cluster)
         try cluster.change(.setPlan(TestCluster.quickPlan()))
         victim.crash()
         cluster.run(milliseconds: 3500)
@@ -29,7 +30,7 @@ struct TakeoverTests {
         #expect(status.state == .blocked && status.readySpares.isEmpty && status.reason.contains("node 4 \(words)"))
         // The other two also make it unhealthy.
         guard case .lacks = observation else { return }
-        observe(observation, on: [other], in: cluster)
+        observe(observation, on: [leader, other], in: cluster)
         try cluster.run { cluster.leadersConfiguration.voters.contains(NodeID(4)) }
     }
 

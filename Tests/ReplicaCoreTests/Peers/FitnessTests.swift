@@ -66,6 +66,16 @@ struct FitnessTests {
         #expect(try fit.value("a") == 1)
     }
 
+    @Test("A leader with a stalled log hands over only if the others are a quorum", arguments: [false, true])
+    func stalledLog(isOneDead: Bool) throws {
+        let (cluster, leader) = try ready()
+        if isOneDead { cluster.followers[0].crash() }
+        leader.holdsLog = true
+        _ = try cluster.put("a", 1, on: leader)
+        cluster.run(milliseconds: 5000)
+        #expect(cluster.leader != nil && leader.isLeader == isOneDead)
+    }
+
     @Test("The leader stays if all logs stall, and votes that wait for slow disks still count")
     func allStalled() throws {
         let (cluster, leader) = try ready()

@@ -32,7 +32,11 @@ struct ReadinessTests {
             (.stalled, 0, [true, true]), (.full, 2, [false, true]), (.full, 1, [true, true]),
         ])
     func unfit(fitness: Fitness, peers: Int, expected: [Bool]) {
-        #expect(isReady { ($0.fitness, $0.fitterPeerCount, $0.hasFitterPeerInSite) = (fitness, peers, peers > 0) } == expected)
+        let found = isReady {
+            ($0.fitness, $0.isBodyDiskFailing) = (fitness, fitness == .withoutBodies)
+            ($0.fitterPeerCount, $0.hasFitterPeerInSite) = (peers, peers > 0)
+        }
+        #expect(found == expected)
     }
 
     @Test(

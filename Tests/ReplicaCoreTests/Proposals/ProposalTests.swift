@@ -100,7 +100,7 @@ struct ProposalTests {
         #expect(try node.versionCount() == 2)
     }
 
-    /// The story: the answer comes late, the node has sent the write again, and the leader has both.
+    /// The story: the answer is lost, the node has sent the write again, and the leader has both.
     @Test("A retried proposal is applied once: its second entry answers with the result of the first")
     func retriedProposalAppliedOnce() throws {
         let cluster = try TestCluster.ready(3)
@@ -108,7 +108,7 @@ struct ProposalTests {
         let leader = try #require(cluster.leader)
         // The node itself hears nothing of the log, so that it does not see its write applied.
         cluster.loses = { envelope in
-            if case .forwardAnswer = envelope.message { return true }
+            if case .forwardAnswer(let answer) = envelope.message, case .appended = answer.result { return true }
             if case .raft(_, .append(let request)) = envelope.message {
                 return envelope.to == node.node && !request.entries.isEmpty
             }

@@ -46,6 +46,7 @@ struct SlowLinkTests {
         }
         let token = cluster.read(.linearizable, on: node)
         cluster.run(milliseconds: 1000)
+        cluster.loses = { _ in false }
         cluster.deliver(try #require(answers.first))
         #expect(node.reads[token] == .ready(try #require(node.replica).local.applied))
     }

@@ -32,7 +32,9 @@ extension LocalNode {
         if isDraining(target) { return .because(.conflict, "node \(target) is draining") }
         if isApplyStalled(on: target) { return .because(.conflict, "node \(target) has stopped applying writes") }
         if !isDraining(id), isFitter(id, than: target) {
-            return .because(.conflict, "node \(target) is less fit than the leader (\(fitness(of: target).rawValue))")
+            return .because(
+                .conflict,
+                "node \(target) is \(fitness(of: target).rawValue), and less fit than the leader; repair its disk first")
         }
         guard let plan = activePlan else { return nil }
         if isMarkedSlow(target) { return .because(.conflict, "node \(target) is marked as slow; pause the autopilot first") }

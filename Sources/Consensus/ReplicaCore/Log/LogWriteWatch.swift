@@ -29,6 +29,6 @@ struct LogWriteWatch: Sendable {
         // A disk on which every write is that slow must not look sound between two of them.
         local.peers.own.logStalledUntil = local.now.adding(milliseconds: limit)
         // The handover may need the log, and heartbeats alone would keep this node the leader.
-        if silence >= 2 * limit, local.isLeader, local.core.hasFitterRival { local.core.storageStalled(true) }
+        if silence >= 2 * limit, local.isLeader, local.canBeSucceeded { local.core.storageStalled(true) }
     }
 }

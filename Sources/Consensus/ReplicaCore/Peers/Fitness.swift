@@ -43,6 +43,16 @@ extension LocalNode {
         return (freeByteCount(of: node) ?? 0) / 2 > freeByteCount(of: other) ?? .max
     }
 
+    /// While this node's log is stalled, a successor is of use only if it needs that log neither for its votes nor for its commits.
+    var canBeSucceeded: Bool {
+        guard peers.own.reported.contains(.logStalled) else { return true }
+        let others = core.configuration.members.filter { voter in
+            voter != id && core.configuration.hasVoter(voter) && status(of: voter, at: now).isAlive
+                && !problems(of: voter, at: now).contains(.logStalled)
+        }
+        return core.configuration.isQuorum(holders: others)
+    }
+
     /// Whether a voter that could take the leader's place is running, and is fitter than this node.
     var hasFitterRival: Bool {
         core.configuration.voters.contains { voter in

@@ -15,6 +15,8 @@ package struct Readiness: Sendable {
     /// A site may have its own load balancer, which knows no other nodes.
     package var hasReadyPeerInSite = false
     package var fitness = Fitness.fit
+    /// A worse fitness hides this.
+    package var isBodyDiskFailing = false
     /// Those of the ready members that are fitter.
     package var fitterPeerCount = 0
     package var hasFitterPeerInSite = false
@@ -25,7 +27,7 @@ package struct Readiness: Sendable {
     package func obstacle(forEventualReads: Bool = false) -> String? {
         guard hasState else { return fault ?? "the node has no state yet" }
         if isDraining { return "the node is draining" }
-        if fitness == .withoutBodies, fitterPeerCount > 0 { return "the disk of mx_path is failing" }
+        if isBodyDiskFailing, fitterPeerCount > 0 { return "the disk of mx_path is failing" }
         if forEventualReads { return nil }
         if let fault { return fault }
         if lagMilliseconds > lagMillisecondsMax, readyPeerCount > 0 { return "the node is \(lagMilliseconds) ms behind" }

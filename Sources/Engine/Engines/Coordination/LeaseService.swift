@@ -20,6 +20,7 @@ package final class LeaseService: Sendable {
     private let idleIndex = Mutex<UInt64?>(nil)
     private let keepAlives = LeaseQueue(pause: LeaseService.pause)
     private let inquiries = LeaseQueue(pause: .zero)
+    private let accessChecks = LeaseQueue(pause: .zero)
     private let renewals = Atomic<Int>(0)
 
     package init(_ engine: any CoordinatedEngine) {
@@ -45,8 +46,26 @@ package final class LeaseService: Sendable {
         return try await times(of: leases, renews: false)
     }
 
+    /// Whether the leader has the same access records as this node. Unlike a linearizable read, this does not wait for the other
+    /// entries that this node lacks, so a keep-alive need not either.
+    package func hasNewestAccess() async -> Bool {
+        guard !engine.isInCharge, engine.canStore(.accessQuestions), let link = engine.leaderLink else { return false }
+        let outcome = await accessChecks.times(of: [LeaseReference(0, account: "", holder: "")]) { callers in
+            let version = await link.ask(LeaseQuestion(renews: false, leases: []))?.times.first
+            return version.map { .success(Array(repeating: $0, count: callers.count)) } ?? .failure(.cutOff)
+        }
+        return (try? outcome.get()) == [accessVersion]
+    }
+
+    /// As an answer carries it.
+    private var accessVersion: LeaseTime {
+        let version = engine.publication.accessRecords.version
+        return LeaseTime(ttlMilliseconds: version?.index ?? 0, remainingMilliseconds: UInt64(version?.offset ?? 0))
+    }
+
     /// Each round ends at least one overdue lease, and other callers get their turn between the rounds.
     private func times(of leases: [LeaseReference], renews: Bool) async throws(EngineError) -> [LeaseTime] {
+        if leases.isEmpty { return [] }
         let waiting = engine.enterWait()
         defer { waiting?.end() }
         let queue = renews ? keepAlives : inquiries
@@ -85,6 +104,7 @@ package final class LeaseService: Sendable {
     private func answer(_ question: LeaseQuestion) async -> LeaseAnswer? {
         let found = try? await engine.scan(.linearizable) {
             [self] reader throws(MetadataReadError) -> (answer: LeaseAnswer, confirmation: KeepLeases?)? in
+            if question.leases.isEmpty, engine.canStore(.accessQuestions) { return (LeaseAnswer(times: [accessVersion]), nil) }
             // Without leases there need not be a keeper.
             if try reader.metadata.coordination()?.leaseCount ?? 0 == 0 {
                 return (LeaseAnswer(times: question.leases.map { _ in LeaseTime() }), nil)

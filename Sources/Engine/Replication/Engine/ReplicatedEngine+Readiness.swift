@@ -1,3 +1,4 @@
+import BodyReplication
 import MetadataState
 import Raft
 package import ReplicaCore
@@ -6,7 +7,7 @@ extension ReplicatedEngine {
     package func currentReadiness() async -> Readiness {
         let status = await node.status()
         var readiness = Readiness(lagMillisecondsMax: node.configuration.replica.lagMillisecondsMax)
-        readiness.fault = status.obstacle
+        readiness.fault = restoreWaitAdvice == nil ? status.obstacle : "the node has no room to apply a restore"
         let isMember = status.state == .ready || status.state == .recovering
         readiness.hasState = isMember && status.applied.index > 0 && !status.store.health.isWithheld
         readiness.isDraining = status.isDraining
@@ -19,6 +20,7 @@ extension ReplicatedEngine {
         readiness.hasReadyPeerInSite = ready.contains { $0.profile.site == site }
         let fitter = ready.filter { $0.fitness < status.fitness }
         (readiness.fitness, readiness.fitterPeerCount) = (status.fitness, fitter.count)
+        readiness.isBodyDiskFailing = replicatedBodies.isDiskFailing
         readiness.hasFitterPeerInSite = fitter.contains { $0.profile.site == site }
         return readiness
     }

@@ -75,6 +75,7 @@ final class SpaceWatch: Sendable {
     /// - Throws: `.noSpace`.
     func admit(_ payload: MetadataOperation.Payload) throws(EngineError) {
         let refusals = refusals.withLock { $0 }
-        if let error = refusals.refusal(of: payload) { throw error }
+        // Other members may have room, and this one stores their entries whatever it has left.
+        if let error = refusals.refusal(of: payload), payload.spacePriority != .revoking { throw error }
     }
 }

@@ -7,11 +7,17 @@ import Synchronization
 
 /// The questions about leases that a node has asked, and those that it is answering.
 struct LeaseCalls {
-    fileprivate typealias Call = (deadline: ContinuousClock.Instant, caller: CheckedContinuation<LeaseAnswer?, Never>)
+    fileprivate struct Call {
+        let question: LeaseQuestion
+        let caller: CheckedContinuation<LeaseAnswer?, Never>
+        var askedAt = ContinuousClock.now
+        var askCount = 1
+    }
 
-    /// A last resort: a change of leader, a broken connection and a dropped message all end the wait at once, and an answer may
-    /// need an entry that takes its time.
-    fileprivate static let timeout = Duration.seconds(10)
+    /// The question or its answer may be lost, or the answer may need an entry that takes its time. So the question is repeated
+    /// under its number, and the first answer counts. A change of leader ends the wait at once.
+    fileprivate static let patience = Duration.seconds(1)
+    fileprivate static let askCountMax = 8
     /// In each direction. A node asks two questions at a time, and repeats those that time out.
     fileprivate static let countMax = 128
 
@@ -42,7 +48,7 @@ extension RaftNode: LeaderLink {
             let input = leaseCalls.withLock { calls -> Input? in
                 guard let leader = calls.leader, calls.waiting.count < LeaseCalls.countMax else { return nil }
                 calls.lastNumber &+= 1
-                calls.waiting[calls.lastNumber] = (ContinuousClock.now + LeaseCalls.timeout, caller)
+                calls.waiting[calls.lastNumber] = LeaseCalls.Call(question: question, caller: caller)
                 return .leaseMessage(.leaseQuestion(number: calls.lastNumber, question), to: leader)
             }
             if let input { post(input) } else { caller.resume(returning: nil) }
@@ -84,8 +90,18 @@ extension RaftNode: LeaderLink {
     }
 
     func tickLeaseCalls() {
-        let late = leaseCalls.withLock { $0.waiting.compactMap { $0.value.deadline < .now ? $0.key : nil } }
-        for number in late { endLeaseCall(number, nil) }
+        let late = leaseCalls.withLock { $0.waiting.filter { $0.value.askedAt + LeaseCalls.patience < .now } }
+        for (number, call) in late {
+            guard call.askCount < LeaseCalls.askCountMax, let leader = replica.local.core.leader else {
+                endLeaseCall(number, nil)
+                continue
+            }
+            leaseCalls.withLock { calls in
+                calls.waiting[number]?.askedAt = .now
+                calls.waiting[number]?.askCount += 1
+            }
+            post(.leaseMessage(.leaseQuestion(number: number, call.question), to: leader))
+        }
         guard clusterVersion < .coordination else { return }
         let isExpected = replica.local.core.configuration.members.allSatisfy { member in
             guard let version = replica.local.supportedVersion(of: member) else {

@@ -60,7 +60,6 @@ extension RaftNode: PeerTransportDelegate {
 
     package func unreachable(_ node: UInt64) {
         handle(.unreachable(NodeID(node)))
-        if replica.local.core.leader == NodeID(node) { endLeaseCalls() }
         if transport.version(of: node) == nil { handle(.observed(.noConnection(NodeID(node)))) }
         act()
     }

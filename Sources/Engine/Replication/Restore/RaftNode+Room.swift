@@ -12,11 +12,12 @@ extension RaftNode {
         let (status, own) = (await status(), identity.node)
         let canAsk = status.version >= ClusterVersion.safeDefaults.rawValue
         let rooms = await bodies.rooms(of: canAsk ? status.peers.map { NodeID($0.id) } : [own])
+        guard let ownRoom = rooms[own] else { throw .refused(EngineError(.ioError, "this node cannot measure its free space")) }
         var shortages: [(node: UInt64, shortage: NodeRoom.Shortage)] = []
         for peer in status.peers {
             var room = rooms[NodeID(peer.id)]
             if room == nil, peer.status != .unreachable, peer.status != .failed, let free = peer.freeByteCount {
-                room = rooms[own]?.assumed(forKeyValueByteCount: free)
+                room = ownRoom.assumed(forKeyValueByteCount: free)
             }
             for shortage in room?.shortages(for: need(NodeID(peer.id))) ?? [] { shortages.append((peer.id, shortage)) }
         }

@@ -102,7 +102,8 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
         case .locked(let path, let conflict): return Self.text(path, conflict, naming: "")
         case .noRoom(let shortages):
             let list = shortages.map { "node \($0.node) \($0.shortage)" }.joined(separator: "; ")
-            return "there is too little room: \(list). Nothing has changed. Free or add that space, and try again."
+            return
+                "there is too little room: \(list). That includes twice storage.reserved_bytes. Nothing has changed. Free or add that space, and try again."
         case .refused(let error): return "the cluster rejected the restore: \(error). Nothing has changed."
         case .unknown(let error):
             return

@@ -280,7 +280,7 @@ final class Healing: SimulationPart {
         node.diskSlowness = 1
     }
 
-    /// A leader that cannot write must make way, unless it is the only voter.
+    /// A leader that cannot write must make way, if the others are a quorum.
     private func stallLeader(_ leader: SimulatedNode) throws(InvariantViolation) {
         let term = leader.process?.replica.local.core.term
         leader.diskSlowness = 1_000_000
@@ -289,7 +289,7 @@ final class Healing: SimulationPart {
         try simulation.run(for: 4 * Self.calmMicroseconds)
         tally.count(.stallsHarmNobody)
         if let core = leader.process?.replica.local.core, core.role == .leader, core.term == term,
-            core.configuration.voters.count > 1
+            core.configuration.voters.count > 2
         {
             throw InvariantViolation(
                 .stallsHarmNobody, "node \(leader.number) still leads term \(core.term) with a disk that stands still"
