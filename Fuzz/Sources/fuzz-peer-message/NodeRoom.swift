@@ -1,0 +1,1 @@
+../../../Sources/Engine/BodyReplication/NodeRoom.swift
