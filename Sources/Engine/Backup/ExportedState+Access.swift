@@ -30,7 +30,9 @@ extension OpenedBackup {
     /// - Parameter state: this file's, without amendments.
     func inheritedAccess(in state: RocksDBSnapshot) throws(BackupError) -> InheritedAccess {
         try BackupError.reading(state) { saved throws(MetadataReadError) in
-            try InheritedAccess(from: saved, cluster: header.cluster?.id, created: header.created, index: header.index)
+            // A single node has no id, so nothing shows that two backups are of the same one.
+            try InheritedAccess(
+                from: saved, cluster: header.cluster?.id ?? header.created, created: header.created, index: header.index)
         }
     }
 }
