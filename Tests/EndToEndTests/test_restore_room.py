@@ -86,7 +86,7 @@ def test_a_restore_needs_room_on_running_members_and_one_that_returns_says_what_
     tight.start()
     problems = wait_until(lambda: "no_room_to_restore" in (found := own_problems(tight)) and found, 30, lambda: own_problems(tight))
     assert "Enlarge that disk" in problems["no_room_to_restore"] and "disk_full" not in problems
-    advice = rustfs_admin("doctor", node=tight).out
+    advice = rustfs_admin("doctor", node=tight, environment={"RUSTFS_ADMIN_TOKEN": TOKEN}).out
     assert "Enlarge that disk" in advice and "Delete objects" not in advice
     disk.clear()
     cluster.wait_until_equal()
