@@ -157,7 +157,8 @@ def admin_calls(m: Mutator, t: Tenant, name: str) -> Iterator[tuple[str, str, by
 
 def admin(m: Mutator, t: Tenant, name: str) -> Iterator[Case]:
     for method, target, body in admin_calls(m, t, name):
-        yield exchange(t.ports.console, http_request(method, target, {"content-type": "application/json"}, body))
+        headers = {"host": f"{HOST}:{t.ports.console}", "content-type": "application/json"}
+        yield exchange(t.ports.console, http_request(method, target, headers, body))
 
 
 def console(m: Mutator, t: Tenant, name: str) -> Iterator[Case]:

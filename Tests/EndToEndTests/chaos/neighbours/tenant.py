@@ -179,7 +179,9 @@ class Tenant:
     def _send_http(self, request: Http) -> bytes:
         port = self.ports.console if request.to_console else self.ports.s3
         with socket.create_connection((HOST, port), self.patience_seconds) as connection:
-            connection.sendall(request.head + request.body)
+            # Without its port in Host, the admin endpoint takes a request for a proxy's.
+            head = request.head.replace(f"host: {HOST}\r".encode(), f"host: {HOST}:{port}\r".encode()) if request.to_console else request.head
+            connection.sendall(head + request.body)
             with http.client.HTTPResponse(connection, method=request.head.split(b" ", 1)[0].decode()) as response:
                 response.begin()
                 body = b"" if request.endless and response.status == 200 else response.read()
