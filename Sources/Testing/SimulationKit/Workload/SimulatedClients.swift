@@ -76,7 +76,8 @@ final class SimulatedClients: SimulationPart {
     }
 
     private func deadline(_ node: SimulatedNode) -> ClockReading {
-        node.clockReading(at: now).adding(milliseconds: patienceMilliseconds ?? UInt64(workload.random.pick([150, 500, 1_500])))
+        node.clockReading(at: now).adding(
+            milliseconds: patienceMilliseconds ?? UInt64(workload.random.pick([150, 500, 1_500])))
     }
 
     /// - Parameter held: a body that was uploaded for it, and who holds it.
