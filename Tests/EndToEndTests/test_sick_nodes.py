@@ -134,11 +134,15 @@ def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
     cluster.wait_until_ready()
 
 
-def test_a_user_renews_through_a_follower_that_is_behind_until_it_is_revoked(start):
+@pytest.mark.parametrize("has_session", [False, True])
+def test_a_user_renews_through_a_follower_that_is_behind_until_it_is_revoked(start, has_session):
     _, disks, (leader, behind, _) = start()
     leader.address = "127.0.0.1", leader.s3_port
-    keys = make_user(leader, "app", {"Action": "s3:*"})
-    store = Store(behind.grpc_address, keys)
+    keys, token = make_user(leader, "app", {"Action": "s3:*"}), None
+    if has_session:
+        session = make_client(leader, keys, service="sts").get_session_token()["Credentials"]
+        keys, token = (session["AccessKeyId"], session["SecretAccessKey"]), session["SessionToken"]
+    store, iam = Store(behind.grpc_address, keys, token), make_client(leader, service="iam")
     lease = store.GrantLease(ttl_ms=60_000).lease
 
     def renew(seconds):
@@ -147,6 +151,9 @@ def test_a_user_renews_through_a_follower_that_is_behind_until_it_is_revoked(sta
     with disks.fault(behind, "log", "hanging"):
         assert leader.client().request("PUT", "/app/key", body=b"x").status == 200
         assert renew(PATIENCE) == 60_000
-        make_client(leader, service="iam").delete_access_key(UserName="app", AccessKeyId=keys[0])
+        iam.create_user(UserName="other")
+        iam.tag_user(UserName="app", Tags=[{"Key": "team", "Value": "storage"}])
+        assert renew(PATIENCE) == 60_000
+        assert rustfs_admin("user", "disable", "app", node=leader).code == 0
         with pytest.raises(grpc.RpcError):
             renew(2)

@@ -355,14 +355,14 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     }
 
     /// For a call that needs no permission: checks that its caller is valid in the newest state of the cluster.
-    /// - Parameter isNewest: may know more quickly that this node has the newest access records.
+    /// - Parameter isAccepted: may find that out without waiting for the log.
     /// - Returns: what its write must name, so that it fails if the caller ends before it commits.
     @discardableResult
     package func confirm(
-        _ identity: S3Identity, isNewest: () async -> Bool = { false }
+        _ identity: S3Identity, isAccepted: () async -> Bool = { false }
     ) async throws(S3Error) -> AccessGrounds? {
         guard let caller = identity.recorded else { return nil }
-        if await !isNewest() { try await engine.awaitNewest() }
+        if await !isAccepted() { try await engine.awaitNewest() }
         var newest = identity
         newest.recorded = try await credentials.recorded?.renewed(
             caller, accessKey: identity.accessKey, nowMilliseconds: credentials.clock())

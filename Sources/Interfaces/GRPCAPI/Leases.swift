@@ -120,7 +120,7 @@ extension MetadataService {
     }
 
     private func confirm(holder: S3Identity) async throws(S3Error) {
-        try await access.confirm(holder) { await coordinator.leases.hasNewestAccess() }
+        try await access.confirm(holder) { await coordinator.leases.callers.leaderAccepts(holder.asQuestion) }
     }
 
     func keepAlive(

@@ -113,6 +113,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         s3Handler = S3Service(
             engine: front(keys), configuration: service,
             hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger, requests: requests)
+        coordinator.leases.callers.answer { [weak authority = s3Handler.authority] in await authority?.accepts($0) ?? false }
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
         engine.restoring?.tryKeys { [weak keys] in
             keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords().compactMap { $0 } } }

@@ -23,7 +23,7 @@ package struct AccessGrounds: Hashable, Sendable {
         self.init([Record(key: Self.bucketPrefix + bucket, fingerprint: documents?.index ?? 0)])
     }
 
-    static func fingerprint(of value: [UInt8]) -> UInt64 {
+    package static func fingerprint(of value: [UInt8]) -> UInt64 {
         let number: UInt64 = SHA256.hash(data: value).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
         return max(1, number)
     }

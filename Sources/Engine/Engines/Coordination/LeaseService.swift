@@ -20,11 +20,12 @@ package final class LeaseService: Sendable {
     private let idleIndex = Mutex<UInt64?>(nil)
     private let keepAlives = LeaseQueue(pause: LeaseService.pause)
     private let inquiries = LeaseQueue(pause: .zero)
-    private let accessChecks = LeaseQueue(pause: .zero)
+    package let callers: CallerChecks
     private let renewals = Atomic<Int>(0)
 
     package init(_ engine: any CoordinatedEngine) {
         (self.engine, clock, start) = (engine, engine.workers.clock, engine.workers.clock.now)
+        callers = CallerChecks(engine)
     }
 
     /// The keep-alives that this node has taken.
@@ -44,23 +45,6 @@ package final class LeaseService: Sendable {
     package func timeToLive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
         try await check(leases)
         return try await times(of: leases, renews: false)
-    }
-
-    /// Whether the leader has the same access records as this node. Unlike a linearizable read, this does not wait for the other
-    /// entries that this node lacks, so a keep-alive need not either.
-    package func hasNewestAccess() async -> Bool {
-        guard !engine.isInCharge, engine.canStore(.accessQuestions), let link = engine.leaderLink else { return false }
-        let outcome = await accessChecks.times(of: [LeaseReference(0, account: "", holder: "")]) { callers in
-            let version = await link.ask(LeaseQuestion(renews: false, leases: []))?.times.first
-            return version.map { .success(Array(repeating: $0, count: callers.count)) } ?? .failure(.cutOff)
-        }
-        return (try? outcome.get()) == [accessVersion]
-    }
-
-    /// As an answer carries it.
-    private var accessVersion: LeaseTime {
-        let version = engine.publication.accessRecords.version
-        return LeaseTime(ttlMilliseconds: version?.index ?? 0, remainingMilliseconds: UInt64(version?.offset ?? 0))
     }
 
     /// Each round ends at least one overdue lease, and other callers get their turn between the rounds.
@@ -102,9 +86,9 @@ package final class LeaseService: Sendable {
     private var isKeeping: Bool { engine.isInCharge && term == keeperTerm.load(ordering: .relaxed) }
 
     private func answer(_ question: LeaseQuestion) async -> LeaseAnswer? {
+        if question.purpose == .judgeCallers { return await callers.answer(question.leases) }
         let found = try? await engine.scan(.linearizable) {
             [self] reader throws(MetadataReadError) -> (answer: LeaseAnswer, confirmation: KeepLeases?)? in
-            if question.leases.isEmpty, engine.canStore(.accessQuestions) { return (LeaseAnswer(times: [accessVersion]), nil) }
             // Without leases there need not be a keeper.
             if try reader.metadata.coordination()?.leaseCount ?? 0 == 0 {
                 return (LeaseAnswer(times: question.leases.map { _ in LeaseTime() }), nil)

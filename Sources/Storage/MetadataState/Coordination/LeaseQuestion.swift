@@ -2,22 +2,30 @@
 package struct LeaseQuestion: FieldRecord {
     package static let countMax = 1000
 
-    /// False: it only asks how much time is left.
-    package var renews: Bool
-    package var leases: [LeaseReference]
+    /// Each may have a session token of 12 KiB, and the question must fit into a frame of the control lane.
+    package static let callerCountMax = 64
 
-    package init(renews: Bool, leases: [LeaseReference]) {
-        self.renews = renews
-        self.leases = leases
+    package enum Purpose: UInt8, Sendable {
+        case read, renew
+        /// Whether callers are still valid. The references are those of `S3Identity.asQuestion`. Needs cluster version 15.
+        case judgeCallers
     }
 
+    package var purpose: Purpose
+    package var leases: [LeaseReference]
+
+    package var renews: Bool { purpose == .renew }
+
+    package init(renews: Bool, leases: [LeaseReference]) { (purpose, self.leases) = (renews ? .renew : .read, leases) }
+    package init(callers: [LeaseReference]) { (purpose, leases) = (.judgeCallers, callers) }
+
     package func append(to bytes: inout [UInt8]) {
-        bytes.appendFlag(renews)
+        bytes.append(purpose.rawValue)
         bytes.appendList(leases)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
-        renews = try reader.readFlag(bytes)
+        purpose = try reader.readCode(bytes)
         leases = try reader.readList(bytes)
     }
 }
