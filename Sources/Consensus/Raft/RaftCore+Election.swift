@@ -141,7 +141,7 @@ extension RaftCore {
             vote == message.from || (vote == nil && leader == nil) || (request.isPreVote && message.term > term)
         let isUpToDate = log.isUpToDate(lastIndex: request.lastIndex, lastTerm: request.lastTerm)
         // A report ends the campaign, which is a waste if this vote could decide it.
-        if reportsCommits, request.isPreVote || !isUpToDate { reportCommits(to: message.from, request) }
+        if settings.reportsCommits, request.isPreVote || !isUpToDate { reportCommits(to: message.from, request) }
         // The rival cannot win this node's vote, and perhaps only this node can win at all.
         if !isUpToDate, isYielding, leader == nil || electionElapsed >= settings.electionTicks { electionElapsed = yieldTicks }
         guard isFree, isUpToDate, !isPreferred(to: request) else {

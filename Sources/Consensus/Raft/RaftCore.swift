@@ -36,8 +36,6 @@ package struct RaftCore: Sendable {
     var isCampaignUrgent = false
     /// The leader of this term has asked for a campaign, which waits until a change is applied.
     var deferredTransferTerm: Term?
-    /// Whether candidates are told what is committed. Older builds do not know that message.
-    package var reportsCommits = false
     /// In whole ticks, of the members that are at least one tick away.
     package var roundTripTicks: [NodeID: Int] = [:]
     var random: RaftRandom

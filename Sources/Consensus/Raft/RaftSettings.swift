@@ -51,6 +51,8 @@ package struct RaftSettings: Sendable {
     package var departure = Departure.handsOver
     /// A leader ends a transition by itself as soon as it is in force; otherwise when it is told to (`RaftCore.leaveJoint`).
     package var leavesJointAtOnce = true
+    /// Whether candidates are told what is committed, so that a demoted node with the longest log cannot block an election.
+    package var reportsCommits = false
 
     package init() {}
 

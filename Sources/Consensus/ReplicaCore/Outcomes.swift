@@ -32,6 +32,8 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
     case cutOff
     /// The node is no member of the cluster, or not yet.
     case notMember
+    /// The cluster has not reached `ClusterVersion.oldestServed` in time.
+    case notUpgraded
     case storeDamaged
     case stopped(StopReason)
 
@@ -42,6 +44,7 @@ package enum ProposalRejection: Error, Hashable, Sendable, CustomStringConvertib
         case .timedOut: "no leader accepted the write in time"
         case .cutOff: EngineError.cutOff.detail
         case .notMember: "this node belongs to no cluster"
+        case .notUpgraded: LocalNode.notUpgradedReason
         case .storeDamaged: "this node's store is damaged"
         case .stopped(let reason): "this node has stopped: \(reason)"
         }
@@ -85,6 +88,8 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The state here does not contain the index that was asked for.
     case behind(applied: LogIndex)
     case notMember
+    /// The cluster has not reached `ClusterVersion.oldestServed` in time.
+    case notUpgraded
     case storeDamaged
     case stopped(StopReason)
 
@@ -96,6 +101,7 @@ package enum ReadFailure: Error, Hashable, Sendable, CustomStringConvertible {
         case .tooStale(let age): age.map { "this node's state is \($0) ms old" } ?? "the age of this node's state is unknown"
         case .behind(let applied): "this node's state ends at index \(applied)"
         case .notMember: "this node belongs to no cluster"
+        case .notUpgraded: LocalNode.notUpgradedReason
         case .storeDamaged: "this node's store is damaged"
         case .stopped(let reason): "this node has stopped: \(reason)"
         }

@@ -79,6 +79,8 @@ package enum ReplicaNote: Sendable, Hashable {
     case refusedPeer(NodeIdentity, MessageRefusal)
     /// A peer does not accept this node.
     case refusedBy(NodeID, MessageRefusal)
+    /// A peer supports only this version, which is below `ClusterVersion.oldestServed`.
+    case outdatedPeer(NodeID, ClusterVersion)
     case diskStalled(milliseconds: UInt64)
     case diskRecovered
     /// This leader is unfit.

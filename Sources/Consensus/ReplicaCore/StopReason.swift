@@ -34,7 +34,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
     package static func advice(supersededBy other: ClusterID) -> String {
         "The node has kept its data. To keep cluster \(other), stop the node and run `rustfs-metadata rejoin`, which sets its own "
             + "writes aside (a reader needs an empty directory instead). If that cluster is lost or was not your choice, run "
-            + "`rustfs-metadata reinstate --abandon \(other)`, which stops it (below cluster version 14, stop it yourself). "
+            + "`rustfs-metadata reinstate --abandon \(other)`, which stops it. "
             + "If this node's cluster was bootstrapped on reimaged machines, `reinstate` leaves both running and `rejoin` is "
             + "refused: save its writes with `rustfs-metadata snapshot create`, empty its directories and join with a token. "
             + "See docs/operations/sites.md"

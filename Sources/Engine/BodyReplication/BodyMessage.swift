@@ -36,13 +36,13 @@ package enum BodyMessage: Sendable, Hashable {
     case bytes(BodyBytes)
     case readFailed(request: UInt64, BodyFailure)
 
-    // While a replacement of the state is prepared (cluster version 2).
+    // While a replacement of the state is prepared.
     /// Which of these bodies the receiver has; it answers when it deletes none any more until the replacement's end.
     case holds(request: UInt64, RestoreID, [BodyID])
     /// For each of the bodies that were asked for. Else `readFailed` answers.
     case held(request: UInt64, [Bool])
 
-    // While bodies move back from an outside store (cluster version 12).
+    // While bodies move back from an outside store.
     /// Which of these bodies the receiver keeps. It answers with `held` once it has applied that entry.
     case keeps(request: UInt64, index: UInt64, [BodyID])
 

@@ -61,11 +61,6 @@ package final class ReplicatedBodyStore: BodyStore {
         await keeper.store.delete(ids)
     }
 
-    /// Whether these nodes are a quorum of the current voters.
-    package func isQuorum(_ holders: [UInt64]) async -> Bool {
-        await keeper.exchange.members().isQuorum(holders: holders.map { NodeID($0) })
-    }
-
     /// The nodes that hold all of these now, or nil if they are no quorum.
     package func findHolders(of bodies: [StoredBody]) async -> [UInt64]? {
         let configuration = await keeper.exchange.members()

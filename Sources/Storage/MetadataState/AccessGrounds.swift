@@ -2,7 +2,7 @@ import Crypto
 
 /// The access records that a decision has read. A write that names them fails with `.accessChanged` if one of them differs by then.
 ///
-/// This costs more than naming a version, but changes of other records cannot outdate it. Needs `StoredFeature.accessScopes`.
+/// This costs more than naming a version, but changes of other records cannot outdate it.
 package struct AccessGrounds: Hashable, Sendable {
     package struct Record: Hashable, Sendable {
         let key: String

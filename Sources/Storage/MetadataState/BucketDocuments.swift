@@ -27,15 +27,7 @@ package enum BucketDocumentKind: UInt8, CaseIterable, Sendable {
         }
     }
 
-    var neededVersion: ClusterVersion {
-        switch self {
-        case .policy, .cors, .publicAccessBlock: .bucketDocuments
-        case .accessControlList, .ownershipControls: .accessControlLists
-        case .notification: .changeFeed
-        case .lifecycle, .encryption: .controls
-        case .readThrough: .safeDefaults
-        }
-    }
+    var neededVersion: ClusterVersion { self == .readThrough ? .safeDefaults : .oldestServed }
 }
 
 /// The value of "documents" + bucket id: all documents of a bucket that has some.

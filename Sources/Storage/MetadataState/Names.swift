@@ -74,11 +74,10 @@ package struct BucketReference: Hashable, Sendable {
     /// check.
     package var access: CommitPosition?
     /// After `.accessChanged` a single change's stored body stays with its proposer, who must name it again or discard it.
-    /// Needs `StoredFeature.accessScopes`.
     package var keepsBody = false
-    /// The `requiredOwner` is admitted whatever documents the bucket has. Needs `StoredFeature.accessScopes`.
+    /// The `requiredOwner` is admitted whatever documents the bucket has.
     package var ignoresDocuments = false
-    /// Whose records `access` is the version of. Anything but `.all` needs `StoredFeature.accessScopes`.
+    /// Whose records `access` is the version of.
     package var scope = AccessScope.all
     /// What the change feed says of a change in the bucket. `nil`: its owner made it. It travels as the operation's (`MetadataOperation.cause`).
     package var cause: ChangeCause?

@@ -39,12 +39,12 @@ extension ReplicatedStateMachine {
         of old: some KeyValueReader, at entry: Entry, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
     ) throws(ApplyFailure) {
         guard let genesis, let cluster else { preconditionFailure("a log without a genesis") }
-        if cluster.version >= .changeFeed { metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction) }
+        if rules.keepsChangeFeed { metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction) }
         do throws(MetadataStoreFailure) { try metadata.keepControls(of: old, at: entry.index, in: transaction) } catch {
             throw .store(error)
         }
         // Only now, because the operation of `keepControls` has no real time from which gaps could start.
-        metadata.hasSafeDefaults = cluster.version >= .safeDefaults
+        metadata.rules = ApplyRules(at: cluster.version)
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
         write(cluster, in: transaction)

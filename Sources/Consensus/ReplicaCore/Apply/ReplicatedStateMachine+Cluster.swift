@@ -72,13 +72,12 @@ extension ReplicatedStateMachine {
     ) throws(ApplyFailure) {
         guard version <= supportedVersion else { throw .unknownVersion(entry.index, version) }
         guard var record = cluster, version > record.version else { return }
-        if record.version < .changeFeed, version >= .changeFeed {
+        let next = ApplyRules(at: version)
+        if next.keepsChangeFeed, !rules.keepsChangeFeed {
             metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction)
         }
         record.version = version
-        metadata.hasSafeDefaults = version >= .safeDefaults
-        metadata.coordinates = version >= .coordination
-        metadata.keepsLastGoodCopy = version >= .lastGoodCopy
+        metadata.rules = next
         write(record, in: transaction)
         report.version = version
     }

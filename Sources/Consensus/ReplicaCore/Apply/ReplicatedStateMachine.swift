@@ -56,9 +56,7 @@ package struct ReplicatedStateMachine {
             position.map({ $0.index.rawValue == metadata.appliedIndex }) ?? true
         else { throw .damaged(RecordDamage("position", "it does not match the applied index, or records are missing")) }
         term = position?.term ?? .zero
-        self.metadata.hasSafeDefaults = cluster?.version ?? .first >= .safeDefaults
-        self.metadata.coordinates = cluster?.version ?? .first >= .coordination
-        self.metadata.keepsLastGoodCopy = cluster?.version ?? .first >= .lastGoodCopy
+        self.metadata.rules = ApplyRules(at: cluster?.version ?? .first)
     }
 
     package var appliedIndex: LogIndex { LogIndex(metadata.appliedIndex) }
@@ -67,8 +65,8 @@ package struct ReplicatedStateMachine {
     /// Of the whole replicated state. Complete between batches.
     package var digest: StateDigest { metadata.digest }
     package var outside: OutsideState? { metadata.outside }
-    /// Whether the declared costs hold, as they do from `ClusterVersion.tenants` on.
-    package var boundsEntries: Bool { metadata.keepsLastGoodCopy }
+    /// Those by which the next entry is applied.
+    package var rules: ApplyRules { metadata.rules }
 
     package var state: ReplicatedState {
         var state = ReplicatedState()
@@ -105,12 +103,10 @@ package struct ReplicatedStateMachine {
         term = Genesis.term
         self.genesis = genesis
         if topology == nil { metadata.endChangeHistory(in: transaction) }
-        if version >= .changeFeed, !metadata.hasChangeHistory {
+        metadata.rules = ApplyRules(at: version)
+        if rules.keepsChangeFeed, !metadata.hasChangeHistory {
             metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction)
         }
-        metadata.hasSafeDefaults = version >= .safeDefaults
-        metadata.coordinates = version >= .coordination
-        metadata.keepsLastGoodCopy = version >= .lastGoodCopy
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
         write(
@@ -259,10 +255,12 @@ package struct ReplicatedStateMachine {
             let mayConcernFiles = !decoded.payload.onlyPutsWithoutFiles
             if mayConcernFiles, decoded.payload.namesBody, !areBodiesDurable(of: decoded) {
                 // The body stays where it is: who proposed it may find it on more members now, and name it again.
-                if case .change = decoded.payload, state.version >= .offersAgain {
+                if case .change = decoded.payload, rules.keepsBodyOfRefusedChange {
                     return .change(.failure(.tooFewHolders))
                 }
-                if state.version >= .sites { return .batch(decoded.payload.changes.map { _ in .failure(.tooFewHolders) }) }
+                if rules.keepsBodiesOfRefusedBatch {
+                    return .batch(decoded.payload.changes.map { _ in .failure(.tooFewHolders) })
+                }
                 return try metadata.refuse(
                     decoded, at: entry.index.rawValue, .tooFewHolders, in: transaction, effects: &report.effects)
             }

@@ -23,7 +23,8 @@ struct Autopilot: Sendable {
     mutating func advance(
         isUrgent: Bool = false, _ membership: inout Membership, _ transfer: inout LeadershipTransfer, _ local: inout LocalNode
     ) {
-        guard local.isLeader, !local.isTentative, local.topology.plan != nil || local.isDraining(local.id) else { return }
+        guard local.isLeader, local.isServing, !local.isTentative, local.topology.plan != nil || local.isDraining(local.id)
+        else { return }
         if let lookedAt {
             let elapsed = local.now.milliseconds(since: lookedAt)
             let period = local.settings.autopilot.lookMilliseconds

@@ -10,7 +10,7 @@ extension LocalNode {
 
     // MARK: What is known
 
-    /// Nil: too few clocks are known, or the cluster's version is older than `boundedTime`.
+    /// Nil: too few clocks are known.
     package var majorityClock: ClockSpan? { clocks.majority }
 
     /// By how many milliseconds the member's clock is ahead of the majority's for certain; negative: behind. Nil: it is not known now.
@@ -24,8 +24,6 @@ extension LocalNode {
 
     // MARK: Measuring
 
-    private var measuresClocks: Bool { hasWallClock && version >= .boundedTime }
-
     mutating func take(wallClock milliseconds: UInt64) {
         hasWallClock = true
         clocks.take(milliseconds, of: id, askedAt: now, at: now)
@@ -33,12 +31,12 @@ extension LocalNode {
     }
 
     private mutating func countClocks() {
-        if measuresClocks { clocks.count(core.configuration, own: id, at: now) }
+        if hasWallClock { clocks.count(core.configuration, own: id, at: now) }
     }
 
     /// Asks all other members, if it is time.
     mutating func askForClocks() {
-        guard measuresClocks else { return }
+        guard hasWallClock else { return }
         let pause = awaitsClocks || isCutOff ? settings.reportMilliseconds : settings.statusMilliseconds
         if let asked = clocks.asked, now.milliseconds(since: asked.last) < pause { return }
         clocks.asked = (clocks.asked?.first ?? now, now)
@@ -47,7 +45,7 @@ extension LocalNode {
     }
 
     mutating func askForClock(of node: NodeID) {
-        guard measuresClocks, core.configuration.members.hasSorted(node) else { return }
+        guard hasWallClock, core.configuration.members.hasSorted(node) else { return }
         peers.asked(node, at: now)
         send(.clockRequest(ClockRequest(start: start, sentAt: now)), to: node)
     }
@@ -59,7 +57,7 @@ extension LocalNode {
     }
 
     mutating func take(_ answer: ClockAnswer, from sender: NodeID) {
-        guard measuresClocks, answer.request.start == start, answer.request.sentAt <= now else { return }
+        guard hasWallClock, answer.request.start == start, answer.request.sentAt <= now else { return }
         peers.reached(sender)
         measuredRoundTrip(to: sender, since: answer.request.sentAt)
         clocks.take(answer.milliseconds, of: sender, askedAt: answer.request.sentAt, at: now)
@@ -70,7 +68,7 @@ extension LocalNode {
 
     /// A leader must not take operations yet: it knows too few clocks, or those that it knows disagree and another may still answer.
     var awaitsClocks: Bool {
-        guard measuresClocks else { return false }
+        guard hasWallClock else { return false }
         guard let majority = clocks.majority else { return true }
         guard !clocks.hasHeardAllVoters, majority.high - majority.low > Self.clockOffsetMillisecondsMax else { return false }
         return now.milliseconds(since: clocks.asked?.first ?? now) < settings.unreachableMilliseconds

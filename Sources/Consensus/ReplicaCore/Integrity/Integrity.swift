@@ -158,7 +158,7 @@ package struct Integrity: Sendable {
     /// Applying stops, so that a snapshot of the leader is not outdated when it arrives. It goes on for a change of members, without
     /// which this node might neither know the next leader nor be able to campaign, and when there has been no such leader for a while.
     private mutating func awaitsSnapshot(_ local: LocalNode) -> Bool {
-        guard local.store.isWithheld, !isReplaced, !local.isLeader, local.version >= .deepVerification else { return false }
+        guard local.store.isWithheld, !isReplaced, !local.isLeader else { return false }
         guard !local.core.hasUnappliedChange else { return false }
         if let leader = local.core.leader, isSource(leader, local) { hadSourceAt = local.now }
         return local.now.milliseconds(since: hadSourceAt) < local.settings.membership.stepMilliseconds
@@ -198,7 +198,6 @@ package struct Integrity: Sendable {
 
     /// At once when there is news, but for a newer digest.
     private mutating func report(_ digests: DigestMarks, _ local: inout LocalNode) {
-        guard local.version >= .deepVerification else { return }
         var report = report(local)
         if let reported, reported.report == report,
             local.now.milliseconds(since: reported.at) < local.settings.statusMilliseconds

@@ -113,12 +113,8 @@ struct Commands: Sendable {
     /// Gives it to the leader, if there is one. Any node can take a snapshot.
     private mutating func give(_ token: RequestToken, _ local: inout LocalNode) {
         guard let entry = self[token], case .waiting = entry.state else { return }
-        if entry.command.needsSites, local.version < .sites {
-            // A new cluster raises its version within moments.
-            let isLate = local.now.milliseconds(since: entry.since) >= local.settings.unreachableMilliseconds
-            let isHeldBack = (local.commonVersion ?? .sites) < .sites
-            if isHeldBack || isLate && local.core.leader != nil { complete(token, .refused(.notUpgraded), &local) }
-        } else if local.isLeader || entry.command == .takeSnapshot {
+        guard local.isServing || entry.command == .takeSnapshot else { return }
+        if local.isLeader || entry.command == .takeSnapshot {
             self[token]?.state = .here
             due.append((entry.command, .asked(token)))
         } else if let leader = local.core.leader {
@@ -138,13 +134,13 @@ struct Commands: Sendable {
     mutating func tick(_ transfer: inout LeadershipTransfer, _ local: inout LocalNode) {
         for entry in asked {
             guard entry.deadline > local.now else {
-                complete(entry.token, lateOutcome(entry, &transfer), &local)
+                complete(entry.token, lateOutcome(entry, &transfer, local), &local)
                 continue
             }
             switch entry.state {
             case .here: break
             case .waiting where local.core.leader == nil && hasWaitedForLeader(entry, at: local.now):
-                complete(entry.token, .refused(.notLeader(nil)), &local)
+                complete(entry.token, lateOutcome(entry, &transfer, local), &local)
             case .waiting: give(entry.token, &local)
             case .sent(var sent):
                 if let lostAt = sent.lostAt {
@@ -159,14 +155,13 @@ struct Commands: Sendable {
         }
     }
 
-    /// Scripts may rely on the commands of earlier releases to wait for their whole timeout.
     private func hasWaitedForLeader(_ entry: Asked, at now: ClockReading) -> Bool {
-        entry.command.needsSites && now.milliseconds(since: entry.since) >= Self.leaderWaitMillisecondsMax
+        entry.command.waitsBrieflyForLeader && now.milliseconds(since: entry.since) >= Self.leaderWaitMillisecondsMax
     }
 
-    private func lateOutcome(_ entry: Asked, _ transfer: inout LeadershipTransfer) -> CommandOutcome {
+    private func lateOutcome(_ entry: Asked, _ transfer: inout LeadershipTransfer, _ local: LocalNode) -> CommandOutcome {
         switch entry.state {
-        case .waiting: .refused(.notLeader(nil))
+        case .waiting: .refused(local.upgradeObstacle == nil ? .notLeader(nil) : .notUpgraded)
         case .here: transfer.abandon(of: .asked(entry.token)).map(CommandOutcome.refused) ?? .unknown(.timedOut)
         case .sent: .unknown(.timedOut)
         }

@@ -3,22 +3,21 @@ import Raft
 
 /// What a leader proposes by itself, now and then, as the members come along.
 struct Housekeeping: Sendable {
-    private var raisedVersionAt: ClockReading?
+    /// The last raise that this node has proposed.
+    private var raised: (version: ClusterVersion, term: Term)?
     private var settledRestoresAt: ClockReading?
     private var reviewedMembersAt = ClockReading.zero
 
     mutating func tick(areMembersChanging: Bool, _ local: inout LocalNode) {
         guard local.isLeader, local.genesis != nil else { return }
         raiseVersion(&local)
+        guard local.isServing else { return }
         if !areMembersChanging {
             settleRestores(&local)
             local.promoteSurvivor()
         }
         expireSessions(&local)
-        guard local.version >= .sites, local.now.milliseconds(since: reviewedMembersAt) >= local.settings.reportMilliseconds
-        else {
-            return
-        }
+        guard local.now.milliseconds(since: reviewedMembersAt) >= local.settings.reportMilliseconds else { return }
         reviewedMembersAt = local.now
         let profiles = local.unrecordedProfiles
         if !profiles.isEmpty { _ = try? local.propose(profiles) }
@@ -57,15 +56,17 @@ struct Housekeeping: Sendable {
         }
     }
 
-    /// All members know newer rules: from the entry on, all apply by them. Not while a change of members is unapplied: it may
-    /// add a node with an older build, which does not count here yet.
+    /// Raises the version to `ClusterVersion.oldestServed` at once, and further when all members know newer rules. The latter waits
+    /// while a change of members is unapplied: it may add a node with an older build, which does not count here yet.
     private mutating func raiseVersion(_ local: inout LocalNode) {
-        guard local.version < local.settings.version, !local.core.hasUnappliedChange, isDue(raisedVersionAt, local),
-            let known = local.commonVersion,
-            known > local.version
-        else { return }
-        raisedVersionAt = local.now
-        propose(.raiseVersion(known), &local)
+        guard local.version < local.settings.version else { return }
+        let version = local.core.hasUnappliedChange ? .oldestServed : local.neededVersion
+        // A proposal is lost only with its term.
+        if let raised, raised.term == local.core.term, raised.version >= version { return }
+        guard version > local.version, let place = try? local.core.propose(Command.raiseVersion(version).encoded()) else {
+            return
+        }
+        raised = (version, place.term)
     }
 
     /// Lets the files of replacements of the state go that every member has applied: none will ask for them any more. Not while

@@ -9,7 +9,7 @@ extension LocalNode {
     /// What all responding voters lack does not count, so an outage of Vault keeps no dead voter in its place.
     func keysLacked(by node: NodeID, in operation: MembershipOperation) -> Lacks {
         // A node of the configuration that is turned away could never join under its id.
-        guard version >= .takeover, operation.caller != nil else { return [] }
+        guard operation.caller != nil else { return [] }
         let own = obstacles(for: node, at: now).intersection(Self.everyKey.union([.check, .contact]))
         guard case .replace(let old, _) = operation.goal else { return own }
         return own.subtracting(lacks(of: old, at: now).intersection(Self.everyKey))

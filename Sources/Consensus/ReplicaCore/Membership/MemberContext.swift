@@ -3,7 +3,7 @@ package import Raft
 /// What a change of members carries besides its steps: whose disks the new nodes are, and where they are reached.
 struct MemberContext: Hashable {
     static let layoutVersion: UInt8 = 1
-    /// With an update of the topology. It needs `ClusterVersion.sites`.
+    /// With an update of the topology.
     static let updatingLayoutVersion: UInt8 = 2
 
     /// Sorted by node.

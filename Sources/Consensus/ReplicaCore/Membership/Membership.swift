@@ -55,7 +55,7 @@ struct Membership: Sendable {
 
     mutating func tick(_ local: inout LocalNode) {
         advance(&local)
-        guard local.isLeader else { return }
+        guard local.isLeader, local.isServing else { return }
         addConfigured(&local)
         recordMove(&local)
     }

@@ -94,8 +94,8 @@ package enum CommandDoubt: Error, Hashable, Sendable {
 }
 
 extension OperatorCommand {
-    /// Older builds could not decode it.
-    var needsSites: Bool {
+    /// It is refused after a few seconds without a leader. Scripts rely on the others to wait for their whole timeout.
+    var waitsBrieflyForLeader: Bool {
         switch self {
         case .changeTopology, .setVoters, .switchSite, .join, .leave: true
         case .add, .remove, .replace, .changeAddress, .transferLeadership, .verify, .takeSnapshot: false

@@ -320,7 +320,7 @@ package struct BodyReport: Hashable, Sendable {
     /// Nil: it has not looked for all of them yet.
     package var missingCount: UInt64?
     package var missingByteCount: UInt64
-    /// While some are missing: no entry up to this one names any of them. Older builds must be told zero.
+    /// While some are missing: no entry up to this one names any of them.
     package var heldIndex: LogIndex
 
     package init(missingCount: UInt64?, missingByteCount: UInt64, index: LogIndex, heldIndex: LogIndex = .zero) {

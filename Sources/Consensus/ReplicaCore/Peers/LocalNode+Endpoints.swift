@@ -15,9 +15,8 @@ extension LocalNode {
     /// The last one that the node has announced, even if it is down now.
     package func endpoint(of node: NodeID) -> ClientEndpoint? { node == id ? peers.own.endpoint : peers[node]?.endpoint }
 
-    /// Only members are known to understand it.
     mutating func reportEndpoint() {
-        guard let endpoint = peers.own.endpoint, version >= .takeover else { return }
+        guard let endpoint = peers.own.endpoint else { return }
         for member in core.configuration.members where member != id { send(.endpoint(endpoint), to: member) }
     }
 }

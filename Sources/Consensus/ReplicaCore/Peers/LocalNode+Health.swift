@@ -59,7 +59,7 @@ extension LocalNode {
             }
             if peers.own.isMasterKeyMissing { found.insert(.masterKeyMissing) }
             if peers.own.isOutsideStoreMissing { found.insert(.outsideStoreMissing) }
-            if version >= .takeover { found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue)) }
+            found.formUnion(NodeProblems(rawValue: peers.own.lacks.rawValue))
             if peers.own.isDiskFull || peers.own.lacks.contains(.diskSpace) { found.insert(.diskFull) }
             if core.isApplyStalled { found.insert(.applyStalled) }
             if peers.own.isBodyDiskFailing { found.insert(.bodyDiskFailing) }
@@ -156,9 +156,8 @@ extension LocalNode {
         return now.milliseconds(since: receivedAt) <= settings.unreachableMilliseconds ? report : nil
     }
 
-    /// Only members are known to understand it.
     mutating func reportHealth(to receivers: [NodeID]) {
-        guard isMember, version >= .healthReports else { return }
+        guard isMember else { return }
         let findings = core.configuration.members.map { HealthReport.Finding($0, self.findings(in: $0, at: now)) }
         let report = HealthReport(
             process: seed, start: start, lastIndexAtStart: peers.own.lastIndexAtStart, held: min(applied, core.durable),

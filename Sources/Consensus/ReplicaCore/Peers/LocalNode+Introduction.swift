@@ -5,7 +5,7 @@ import Raft
 /// send it the entry that says so. Any member that it still knows breaks the circle.
 extension LocalNode {
     mutating func introduceLeader(to node: NodeID, _ status: NodeStatus) {
-        guard version >= .sites, status.version >= .sites, status.applied < applied, vitals(of: node)?.isReady != true,
+        guard status.applied < applied, vitals(of: node)?.isReady != true,
             core.configuration.members.hasSorted(node), let leader = core.leader, leader != id, leader != node,
             let member = members.member(leader)
         else { return }

@@ -51,7 +51,7 @@ extension LocalNode {
 
     /// On the leader: the member's log is so close in time that it could vote without holding writes up.
     package func keepsUp(_ node: NodeID) -> Bool {
-        guard let progress = core.progress(of: node), progress.state == .replicate, version >= .sites,
+        guard let progress = core.progress(of: node), progress.state == .replicate,
             let lag = peers.lag.milliseconds(behind: progress.match, at: now)
         else { return false }
         return lag <= settings.lagMillisecondsMax / 4
@@ -59,7 +59,6 @@ extension LocalNode {
 
     /// Whether all that the member lacks is known to be recent. Under load, a distant member always lacks many entries.
     func lacksOnlyRecentEntries(_ node: NodeID, at now: ClockReading) -> Bool {
-        guard version >= .sites else { return false }
         let lag: UInt64?
         if let index = node == id ? applied : core.progress(of: node)?.match {
             lag = peers.lag.milliseconds(behind: index, at: now)

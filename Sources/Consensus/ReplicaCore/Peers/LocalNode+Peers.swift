@@ -41,12 +41,11 @@ extension LocalNode {
     /// Gives the message to the core.
     mutating func step(_ message: Message) {
         if case .heartbeatResponse = message.body { peers.answered(message.from, at: now) }
-        if case .vote = message.body { core.reportsCommits = version >= .sites }
         do throws(MessageError) { try core.step(message) } catch {
             // A heartbeat names no more than what this node has acknowledged.
             if case .heartbeat = message.body, case .beyondLog = error { peers.own.hasLostEntries = true }
             // The follower cannot see this itself. The connection stays, so that it is told.
-            if case .appendResponse = message.body, case .beyondLog = error, version >= .deepVerification {
+            if case .appendResponse = message.body, case .beyondLog = error {
                 return send(.refusal(.otherHistory), to: message.from)
             }
             effects.append(.note(.invalidMessage(from: message.from, error)))
@@ -68,12 +67,7 @@ extension LocalNode {
         }
     }
 
-    /// In a form that every build can read.
-    var status: NodeStatus {
-        var status = NodeStatus(version: settings.version, applied: applied, isEmpty: genesis == nil, bodies: bodies)
-        status.bodies.heldIndex = .zero
-        return status
-    }
+    var status: NodeStatus { NodeStatus(version: settings.version, applied: applied, isEmpty: genesis == nil, bodies: bodies) }
 
     mutating func connected(_ peer: NodeID) {
         switch phase {
@@ -95,12 +89,8 @@ extension LocalNode {
         case .bootstrapping(let bootstrap):
             for other in bootstrap.others { send(.bootstrap(bootstrap.report), to: other) }
         case .member:
-            for receiver in statusReceivers {
-                var status = self.status
-                if version >= .sites, core.configuration.members.hasSorted(receiver) { status.bodies = bodies }
-                send(.status(status), to: receiver)
-            }
-            if let freeByteCount, version >= .freeSpace {
+            for receiver in statusReceivers { send(.status(status), to: receiver) }
+            if let freeByteCount {
                 for member in core.configuration.members where member != id { send(.freeSpace(freeByteCount), to: member) }
             }
         case .waiting:

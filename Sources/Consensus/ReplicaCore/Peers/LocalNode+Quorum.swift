@@ -1,6 +1,6 @@
 import Raft
 
-/// The evidence for `QuorumWatch`. It comes from messages that members exchange anyway, so older peers provide it too.
+/// The evidence for `QuorumWatch`. It comes from messages that members exchange anyway.
 extension LocalNode {
     mutating func watchQuorum() {
         guard let silence = settings.quorumSilenceMilliseconds, peers.quorum.isDue(silence: silence, at: now) else { return }

@@ -9,7 +9,7 @@ extension LocalNode {
         guard status(of: node, at: now).isAlive else { return .contact }
         let problems = problems(of: node, at: now)
         var lacks = node == id ? peers.own.lacks : Lacks(rawValue: problems.rawValue).intersection(.observed)
-        if node != id, version >= .takeover, report(of: node, at: now) == nil { lacks.insert(.check) }
+        if node != id, report(of: node, at: now) == nil { lacks.insert(.check) }
         if [.storeDamaged, .cloned, .rolledBack].contains(where: problems.contains) { lacks.insert(.soundStore) }
         if problems.contains(.masterKeyMissing) { lacks.insert(.masterKey) }
         if problems.contains(.outsideStoreMissing) { lacks.insert(.storeSettings) }
@@ -18,7 +18,7 @@ extension LocalNode {
             if !hasLog(node) { lacks.insert(.log) }
             if bodyReport(of: node)?.holdsAll(upTo: index) != true { lacks.insert(.bodies) }
         } else {
-            let isBehind = problems.contains(.behind) || version >= .sites && vitals(of: node)?.isReady != true
+            let isBehind = problems.contains(.behind) || vitals(of: node)?.isReady != true
             // Without a leader there is nothing to keep up with.
             if isBehind, core.leader != nil { lacks.insert(.log) }
             if !keepsUpWithBodies(node) { lacks.insert(.bodies) }

@@ -27,9 +27,8 @@ extension LocalNode {
 
     mutating func take(_ vitals: Vitals, from sender: NodeID) { peers.took(vitals, from: sender, at: now) }
 
-    /// Only members are known to understand them.
     mutating func reportVitals(to receivers: [NodeID]) {
-        guard isMember, version >= .sites else { return }
+        guard isMember else { return }
         let vitals = ownVitals
         for receiver in receivers where receiver != id && core.configuration.members.hasSorted(receiver) {
             send(.vitals(vitals), to: receiver)

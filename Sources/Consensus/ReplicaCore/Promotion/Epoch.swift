@@ -3,7 +3,7 @@ import MetadataState
 /// The rank of an operator's decision on which cluster serves (docs/formats/topology.md). A decision outranks all that it knows of,
 /// whatever the clocks say. The clocks order those that know nothing of each other.
 package struct Epoch: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// Of a cluster that has seen no decision since `ClusterVersion.epochs`.
+    /// Of a cluster that has seen no decision since cluster version 14.
     package static let zero = Epoch(milliseconds: 0, revision: 0, random: 0)
     /// Clocks count for far less, and each decision adds only 1, so only damaged input gets here.
     private static let millisecondsMax: UInt64 = 1 << 52

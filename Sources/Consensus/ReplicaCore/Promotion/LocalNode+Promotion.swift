@@ -11,7 +11,7 @@ extension LocalNode {
     package var isTentative: Bool { !topology.pendingVoters.isEmpty && topology.isTentative(genesis) }
 
     /// The node was reinstated, and the log does not say so yet. A write would get a revision below the abandoned cluster's.
-    package var awaitsEpoch: Bool { decidedEpoch > topology.epoch && version >= .epochs }
+    package var awaitsEpoch: Bool { decidedEpoch > topology.epoch }
 
     /// All old members but those that are heard in this cluster.
     package var formerMembers: [Member] {

@@ -92,7 +92,7 @@ struct Proposals: Sendable {
             openSession(&local)
             return
         }
-        guard !local.isTentative, !local.awaitsEpoch, !(local.isLeader && local.awaitsClocks) else { return }
+        guard local.isServing, !local.isTentative, !local.awaitsEpoch, !(local.isLeader && local.awaitsClocks) else { return }
         while !writes.waiting.isEmpty, !isBlocked {
             let sequenceNumbers = writes.takeBatch(
                 countMax: local.settings.batchCountMax, byteCountMax: local.settings.batchByteCountMax)
@@ -377,10 +377,10 @@ struct Proposals: Sendable {
             guard let write = writes[sequenceNumber] else { continue }
             if write.deadline <= local.now {
                 let isOverloaded = overloadedAt.map { local.now.milliseconds(since: $0) < local.settings.retryMilliseconds }
-                end(sequenceNumber, write, isOverloaded == true ? .overloaded : .timedOut, .timedOut, &local)
+                end(sequenceNumber, write, isOverloaded == true ? .overloaded : cause(.timedOut, local), .timedOut, &local)
             } else if local.isCutOff, write.kind == .metadata {
                 // The steps of a restore keep waiting, because no other node could take them over.
-                end(sequenceNumber, write, .cutOff, .timedOut, &local)
+                end(sequenceNumber, write, cause(.cutOff, local), .timedOut, &local)
             } else if let applied = write.applied {
                 asked = max(asked ?? .zero, applied.index)
             } else if let attempt = write.attempt, attempt.term != local.core.term {
@@ -391,6 +391,10 @@ struct Proposals: Sendable {
         guard let asked, local.now.milliseconds(since: askedAt) >= local.settings.retryMilliseconds else { return }
         askedAt = local.now
         askEverywhere(upTo: asked, &local)
+    }
+
+    private func cause(_ usual: ProposalRejection, _ local: LocalNode) -> ProposalRejection {
+        local.upgradeObstacle == nil ? usual : .notUpgraded
     }
 
     /// What was forwarded in an earlier term will have no answer. A leader may be given writes before its election is told: what

@@ -73,7 +73,7 @@ struct Reads: Sendable {
     @discardableResult
     private mutating func askForIndex(_ local: inout LocalNode) -> UInt64? {
         // A node without a state cannot tell whether its cluster is tentative.
-        if local.isTentative || local.genesis == nil { return nil }
+        if local.isTentative || local.genesis == nil || !local.isServing { return nil }
         do throws(ProposalRefusal) {
             let position = try local.core.readIndex()
             // Forgetting the newest round loses freshness, never correctness.
@@ -174,7 +174,7 @@ struct Reads: Sendable {
         let now = local.now
         func isExpired(_ read: Read) -> Bool { read.deadline <= now }
         for read in (unasked + asked.map(\.read) + bounded).filter(isExpired) {
-            local.effects.append(.completeRead(read.request.token, .failed(failure(read, local.applied, now))))
+            local.effects.append(.completeRead(read.request.token, .failed(failure(read, local))))
         }
         for (_, read) in confirmed where isExpired(read) {
             local.effects.append(.completeRead(read.request.token, .failed(.behind(applied: local.applied))))
@@ -190,7 +190,7 @@ struct Reads: Sendable {
     private mutating func refuseWaiting(_ local: inout LocalNode) {
         let (commit, applied) = (local.core.commit, local.applied)
         for read in unasked + asked.map(\.read) + bounded {
-            let cause = failure(read, applied, local.now)
+            let cause = failure(read, local)
             local.effects.append(.completeRead(read.request.token, .failed(cause == .timedOut ? .cutOff : cause)))
         }
         for (index, read) in confirmed where index > commit {
@@ -204,8 +204,10 @@ struct Reads: Sendable {
     }
 
     /// Why a read was not served whose index is not confirmed.
-    private func failure(_ read: Read, _ applied: LogIndex, _ now: ClockReading) -> ReadFailure {
-        switch read.request.consistency {
+    private func failure(_ read: Read, _ local: LocalNode) -> ReadFailure {
+        if local.upgradeObstacle != nil { return .notUpgraded }
+        let (applied, now) = (local.applied, local.now)
+        return switch read.request.consistency {
         case .boundedStaleness where read.request.minimumIndex > applied: .behind(applied: applied)
         case .boundedStaleness: .tooStale(ageMilliseconds: freshness.ageMilliseconds(at: now))
         case .linearizable, .eventual: .timedOut

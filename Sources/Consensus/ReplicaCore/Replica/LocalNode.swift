@@ -79,6 +79,7 @@ package struct LocalNode: Sendable {
         var settings = settings
         // The new voters may have bodies to fetch first.
         settings.raft.leavesJointAtOnce = false
+        settings.raft.reportsCommits = true
         self.settings = settings
         configured = begin.configured
         seed = begin.seed
@@ -199,7 +200,7 @@ package struct LocalNode: Sendable {
         }
         // A member knows another disk under this id: a cluster exists, and has not founded itself with this one.
         if case .bootstrapping = phase, refusal == .wrongIncarnation { learnOfCluster(from: sender) }
-        if isMember, refusal == .otherHistory, sender == core.leader, version >= .deepVerification {
+        if isMember, refusal == .otherHistory, sender == core.leader {
             divergence = "the leader, node \(sender), lacks entries that are committed here"
         }
         // A removed node hears nothing of the log any more, not even that it was removed.

@@ -155,6 +155,7 @@ package struct Replica: Sendable {
             return
         }
         local.peers.heard(envelope.from, at: local.now)
+        if !local.isServing, local.ignoresOutdated(envelope) { return }
         switch local.phase {
         case .member: take(envelope)
         case .waiting where local.joinIfMeant(envelope): take(envelope)
@@ -283,7 +284,10 @@ package struct Replica: Sendable {
         }
         if let defect = command.defect { return local.tell(caller, .refused(.because(.invalid, defect))) }
         if local.isTentative { return local.tell(caller, .refused(.because(.conflict, LocalNode.tentativeReason))) }
-        if command.needsSites, local.version < .sites { return local.tell(caller, .refused(.notUpgraded)) }
+        guard local.isServing || command == .takeSnapshot else {
+            // A peer may have applied the raise before this node. It asks again when it is told that there is no leader.
+            return local.tell(caller, .refused(caller.isOperator ? .notLeader(nil) : .notUpgraded))
+        }
         switch command {
         case .changeTopology(let change) where local.smallerPlan(in: change) != nil: membership.begin(command, caller, &local)
         case .changeTopology, .join, .leave: topologyCommands.begin(command, caller, &local)

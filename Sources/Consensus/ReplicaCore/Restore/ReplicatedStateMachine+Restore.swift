@@ -129,7 +129,7 @@ extension ReplicatedStateMachine {
     }
 
     private var refusalToBegin: EngineError? {
-        guard state.version >= .restores else {
+        guard rules.allowsRestores else {
             return EngineError(.unavailable, "not all members know how to replace the state: upgrade them first")
         }
         if let preparation = restore.preparation {

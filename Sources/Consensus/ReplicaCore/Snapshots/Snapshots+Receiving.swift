@@ -84,9 +84,7 @@ extension Snapshots {
 
     private mutating func fillWindow(from first: UInt64, _ local: inout LocalNode) {
         guard let current = reception else { return }
-        // An older sender remembers only the last request.
-        let isPipelined = (local.peers[current.source]?.status?.version ?? current.offer.version) >= .sites
-        let end = min(first + (isPipelined ? current.window.count : 1), current.offer.chunkCount)
+        let end = min(first + current.window.count, current.offer.chunkCount)
         for chunk in first..<end where chunk >= current.window.askedEnd && current.window.early[chunk] == nil {
             reception?.window.asked(for: chunk, at: local.now)
             local.send(.snapshotRequest(SnapshotRequest(id: current.id, chunk: chunk)), to: current.source)

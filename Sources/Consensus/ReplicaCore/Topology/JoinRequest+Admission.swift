@@ -79,7 +79,7 @@ extension JoinRequest {
         if let node {
             let identity = NodeIdentity(node, incarnation)
             // It may have left in a promotion that never served, and then been removed here.
-            let wasMember = local.version >= .epochs && cluster != nil && local.members.member(node)?.identity == identity
+            let wasMember = cluster != nil && local.members.member(node)?.identity == identity
             guard wasMember || local.topology.mayRejoin(identity) else {
                 throw .because(
                     .conflict,

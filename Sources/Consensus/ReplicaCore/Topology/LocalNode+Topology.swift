@@ -54,7 +54,7 @@ extension LocalNode {
 
     /// A member may be promoted without our hearing of it, even one that still answers but misses its removal. It may not reach
     /// the outside stores either, and then only its membership keeps the collector from the copies that it needs.
-    package func needsClaim(toRemove node: NodeID) -> Bool { topology.claims(whenRemoving: node, at: version) }
+    package func needsClaim(toRemove node: NodeID) -> Bool { topology.claims(whenRemoving: node) }
 
     // MARK: Proposing
 

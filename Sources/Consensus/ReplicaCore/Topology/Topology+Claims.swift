@@ -1,4 +1,3 @@
-package import MetadataState
 package import Raft
 
 extension Topology {
@@ -6,7 +5,7 @@ extension Topology {
     ///
     /// A site must be able to take over without the stores. Without sites, the usual event is the replacement of a failed machine,
     /// which should hold no space. Both sides must agree without contact, so the other members, which can change, play no part.
-    package func claims(whenRemoving node: NodeID, at version: ClusterVersion) -> Bool {
-        version >= .epochs && !isReader(node) && profile(of: node).site != MemberProfile().site
+    package func claims(whenRemoving node: NodeID) -> Bool {
+        !isReader(node) && profile(of: node).site != MemberProfile().site
     }
 }

@@ -98,7 +98,7 @@ package struct TopologyRefusal: Hashable, Sendable, CustomStringConvertible {
         /// The token does not allow the join.
         case denied = 3
         case notFound = 4
-        /// The cluster's version is older than `ClusterVersion.sites`. In a new cluster this passes within moments.
+        /// The cluster's version is below `ClusterVersion.oldestServed`. In a new cluster this passes within moments.
         case notUpgraded = 5
     }
 
@@ -113,7 +113,7 @@ package struct TopologyRefusal: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension CommandRefusal {
-    static let notUpgraded = because(.notUpgraded, "this needs cluster version 13: upgrade and start all members first")
+    static let notUpgraded = because(.notUpgraded, LocalNode.notUpgradedReason)
 
     static func because(_ kind: TopologyRefusal.Kind, _ text: String) -> CommandRefusal {
         .topology(TopologyRefusal(kind, text.clipped))

@@ -150,10 +150,6 @@ struct TopologyCommands: Sendable {
             guard topology.hasRoom(forTenant: tenant) else {
                 throw .because(.conflict, "at most \(Topology.tenantCountMax) tenants can have their own weight")
             }
-        case .raiseEpoch:
-            guard local.version >= .epochs else {
-                throw .because(.notUpgraded, "this needs cluster version 14: upgrade and start all members first")
-            }
         default: break
         }
         return change

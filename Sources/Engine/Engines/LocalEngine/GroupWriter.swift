@@ -137,7 +137,7 @@ final class GroupWriter: Sendable {
     private func commit(_ group: ArraySlice<PendingWrite>, _ machine: inout MetadataStateMachine) -> GroupResult {
         let transaction = store.makeTransaction()
         // A single node always follows the newest rules.
-        (machine.coordinates, machine.hasSafeDefaults) = (true, true)
+        machine.rules = ApplyRules(at: .newest)
         machine.stopwatch = { EntryStopwatch.start() }
         var effects = ApplyEffects()
         var outcomes: [MetadataOutcome] = []

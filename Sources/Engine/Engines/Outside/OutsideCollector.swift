@@ -115,7 +115,7 @@ package final class OutsideCollector: Sendable {
                 store: store.name, lineage: lineage, keepMilliseconds: UInt64(store.keepDays) * day.milliseconds,
                 passed: passed,
                 appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max),
-                now: engine.time.now, notesClaims: engine.canStore(.storeEvidence), limit: limit)
+                now: engine.time.now, limit: limit)
             let report = try await complete(round, in: store.name)
             record(report, of: store.name)
             context.advance(by: report.deletedCount)

@@ -71,7 +71,7 @@ extension CoordinatedEngine {
         operation.cause?.grounds = nil
         do throws(MetadataStoreFailure) {
             var machine = try MetadataStateMachine(loading: snapshot)
-            machine.coordinates = true
+            machine.rules = ApplyRules(at: .oldestServed)
             var effects = ApplyEffects()
             let transaction = snapshot.makeScratchTransaction(familyCount: KeySchema.families.count)
             return try machine.apply(operation, at: machine.appliedIndex + 1, in: transaction, effects: &effects)

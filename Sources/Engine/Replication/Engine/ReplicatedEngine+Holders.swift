@@ -23,28 +23,10 @@ extension ReplicatedEngine {
             replicatedBodies.settle(named.map(\.id))
             completion(result)
         }
-        guard named.isEmpty || mayOfferAgain(payload) else {
-            // There is only one attempt, so it must not be spent on holders that are known to be too few.
-            Task {
-                guard await replicatedBodies.isQuorum(holders) else {
-                    return finish(await offer(payload, naming: named, level, until: deadline))
-                }
-                propose(payload, level, holders: holders, milliseconds: milliseconds, completion: finish)
-            }
-            return
-        }
         propose(payload, level, holders: holders, milliseconds: milliseconds) { [self] result in
             guard result.isMissingHolders else { return finish(result) }
             Task { finish(await offer(payload, naming: named, level, until: deadline)) }
         }
-    }
-
-    /// Whether the bodies outlive a refusal for too few holders. Earlier versions release them, and every new cluster starts at
-    /// version 1. A second offer could then name files that are about to be deleted.
-    ///
-    /// Ask before proposing, because the version may rise right after the refusal.
-    private func mayOfferAgain(_ payload: MetadataOperation.Payload) -> Bool {
-        if case .change = payload { node.clusterVersion >= .offersAgain } else { node.clusterVersion >= .sites }
     }
 
     /// Brings the bodies to a quorum of the current voters, and then proposes the write. No node would fetch them by itself,
@@ -57,11 +39,10 @@ extension ReplicatedEngine {
         var (deadline, resendCount) = (deadline, 0)
         while case let left = deadline.milliseconds(since: BootClock.now), left > 0 {
             if let holders = await replicatedBodies.findHolders(of: named) {
-                let mayRepeat = mayOfferAgain(payload)
                 let result = await withCheckedContinuation { caller in
                     propose(payload, level, holders: holders, milliseconds: left) { caller.resume(returning: $0) }
                 }
-                guard mayRepeat, result.isMissingHolders else { return result }
+                guard result.isMissingHolders else { return result }
             } else if resendCount < Self.resendCountMax {
                 resendCount += 1
                 // Like the first transfer, this one may take longer than the timeout.

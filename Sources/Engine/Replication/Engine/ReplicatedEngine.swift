@@ -92,12 +92,13 @@ package final class ReplicatedEngine: CoordinatedEngine {
         self.clocks = clocks
         let stamp = SharedStamp(
             ProposalStamp(clock: { clocks.time.now }, lastOperationID: node.publication.appliedIndex ?? 0))
-        workers = WorkerRunner(clock: configuration.workerClock, logger: logger, isToldOfElections: true) { node.isLeader }
+        workers = WorkerRunner(clock: configuration.workerClock, logger: logger, isToldOfElections: true) {
+            node.isLeader && node.clusterVersion >= .oldestServed
+        }
         keeper = BodyKeeper(
             node.bodies, publication: node.publication, settings: configuration.bodyKeeper, clock: configuration.workerClock,
             onReport: { node.post(.event($0)) }
         ) { change, holders in
-            guard node.clusterVersion >= MetadataOperation.Payload.change(change).neededVersion else { return false }
             var operation = stamp.operation(.change(change))
             operation.bodyHolders = holders
             let outcome: ProposalOutcome = await withCheckedContinuation { caller in
@@ -199,35 +200,14 @@ package final class ReplicatedEngine: CoordinatedEngine {
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         do throws(EngineError) { try space.admit(payload) } catch { return completion(.failure(error)) }
-        let version = node.clusterVersion
-        if version < payload.neededVersion || version < .coordination && payload.cause?.request != nil {
-            return submitToOlderMembers(payload, at: version, waitedMilliseconds: waitedMilliseconds, completion: completion)
-        }
+        // Below `oldestServed`, the replica lets the write wait.
+        let version = max(node.clusterVersion, .oldestServed)
+        if version < .newest, version < payload.neededVersion { return completion(.failure(.olderMembers)) }
         let level = writeLevel
         let timeout = waitedMilliseconds < timeout ? timeout - waitedMilliseconds : 1
         if case .eventual = consistency, proposeEventually(payload, milliseconds: timeout, completion: completion) { return }
         guard payload.namesBody else { return propose(payload, level, milliseconds: timeout, completion: completion) }
         proposeWithHolders(payload, level, milliseconds: timeout, completion: completion)
-    }
-
-    /// Refuses the write, unless all that is new about it is a condition on a long entity tag.
-    @inline(never)
-    private func submitToOlderMembers(
-        _ payload: MetadataOperation.Payload, at version: ClusterVersion, waitedMilliseconds: UInt64,
-        completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
-    ) {
-        let older = payload.withoutLongMatches
-        guard version < payload.neededVersion, version >= older.neededVersion else {
-            return completion(.failure(.olderMembers))
-        }
-        // A node that lags may have missed the upgrade, and an object that has such a tag.
-        node.awaitRead(.linearizable, timeoutMilliseconds: timeout) { [self] outcome in
-            guard case .ready = outcome else { return completion(.failure(.olderMembers)) }
-            Task {
-                let known = canStore(.storeCalls) ? payload : older
-                submit(known, consistency: .strong, waitedMilliseconds: waitedMilliseconds, completion: completion)
-            }
-        }
     }
 
     /// - Returns: false if the write's reply depends on the state, so that it has to be strong.
@@ -253,7 +233,6 @@ package final class ReplicatedEngine: CoordinatedEngine {
     ) {
         var operation = stamp.operation(payload)
         operation.bodyHolders = holders
-        if node.clusterVersion < .changeFeed { operation.cause = nil }
         let begin = BootClock.now
         node.propose(
             operation.encoded, level: level, mayHaveLargeOutcome: payload.mayHaveLargeOutcome, checkedAt: checkedAt,
@@ -310,7 +289,7 @@ extension ProposalOutcome {
                 case .timedOut, .notMember: EngineError(.timeout, "\(rejection)")
                 case .stopped(.removed): .removedNode
                 case .stopped(.superseded): .supersededNode
-                case .stopped, .storeDamaged: EngineError(.unavailable, "\(rejection)")
+                case .stopped, .storeDamaged, .notUpgraded: EngineError(.unavailable, "\(rejection)")
                 }
             return .failure(error)
         case .unknown(let doubt):
@@ -329,7 +308,7 @@ extension EngineError {
             case .timedOut, .notMember: EngineError(.timeout, "\(failure)")
             case .stopped(.removed): .removedNode
             case .stopped(.superseded): .supersededNode
-            case .stopped, .storeDamaged: EngineError(.unavailable, "\(failure)")
+            case .stopped, .storeDamaged, .notUpgraded: EngineError(.unavailable, "\(failure)")
             }
     }
 }

@@ -214,7 +214,7 @@ final class Applier: Sendable {
         do throws(ApplyFailure) {
             let report = try state.withLock { state throws(ApplyFailure) -> ApplyReport in
                 state.machine.timeEntries { EntryStopwatch.start() }
-                guard state.machine.boundsEntries else {
+                guard state.machine.rules.boundsWork else {
                     let done = try storage.applySpilling(
                         batch, to: &state.machine, in: state.store, within: limits, for: proposer)
                     // A replaced store closes with its last reader, so that no read fails.

@@ -80,7 +80,7 @@ extension RaftNode {
 
     /// Asks whether other disks have taken these members' places.
     func probe(_ members: [Member]) {
-        guard !members.isEmpty, stopReason == nil, replica.local.version >= .sites else { return }
+        guard !members.isEmpty, stopReason == nil else { return }
         let caller = configuration.caller(identity, in: replica.local.cluster, on: loop)
         let timeout = configuration.promotion.surveyMilliseconds
         for member in members {

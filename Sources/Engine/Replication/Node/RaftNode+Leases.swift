@@ -24,7 +24,6 @@ struct LeaseCalls {
     /// Nil: there is none, or it is this node.
     fileprivate var leader: NodeID?
     fileprivate var term: UInt64 = 0
-    fileprivate var expectsCoordination = true
     /// Random, so that an answer meant for an earlier process matches no question of this one.
     fileprivate var lastNumber = UInt64.random(in: 0...UInt64.max)
     fileprivate var waiting: [UInt64: Call] = [:]
@@ -36,7 +35,6 @@ struct LeaseCalls {
 
 extension RaftNode: LeaderLink {
     package var leaderTerm: UInt64 { leaseCalls.withLock { $0.term } }
-    package var expectsCoordination: Bool { leaseCalls.withLock { $0.expectsCoordination } }
 
     /// Readers do not count, because no cluster is ever promoted from their state.
     package func indexAppliedByAll() async -> UInt64 {
@@ -102,15 +100,6 @@ extension RaftNode: LeaderLink {
             }
             post(.leaseMessage(.leaseQuestion(number: number, call.question), to: leader))
         }
-        guard clusterVersion < .coordination else { return }
-        let isExpected = replica.local.core.configuration.members.allSatisfy { member in
-            guard let version = replica.local.supportedVersion(of: member) else {
-                // One that is connected is about to say.
-                return transport.version(of: member.rawValue) != nil
-            }
-            return version >= .coordination
-        }
-        leaseCalls.withLock { $0.expectsCoordination = isExpected }
     }
 
     private func endLeaseCall(_ number: UInt64, _ answer: LeaseAnswer?) {

@@ -1,4 +1,5 @@
 import Logging
+import MetadataState
 import PeerTransport
 import Raft
 import ReplicaCore
@@ -35,6 +36,10 @@ extension RaftNode {
                 "Rejected a peer", metadata: ["peer": "\(peer.node.rawValue)", "reason": "\(refusal)"])
         case .refusedBy(let peer, let refusal):
             logger.warning("A peer rejected this node", metadata: ["peer": "\(peer.rawValue)", "reason": "\(refusal)"])
+        case .outdatedPeer(let peer, let version):
+            logger.error(
+                "Ignoring a peer that is too old for this release; upgrade it, or raise its cluster_version_max",
+                metadata: ["peer": "\(peer.rawValue)", "supports": "\(version)", "needed": "\(ClusterVersion.oldestServed)"])
         case .diskStalled(let milliseconds):
             logger.error("The disk of the Raft log is not responding", metadata: ["milliseconds": "\(milliseconds)"])
         case .diskRecovered: logger.notice("The disk of the Raft log is responding again")

@@ -319,8 +319,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         case .applier(let event): take(event)
         case .joined(.success(let cluster)): joined(cluster)
         case .joined(.failure(let error)): handle(.logFailed(detail: "the identity cannot be written: \(error)"))
-        case .leaseMessage(let message, let peer):
-            if clusterVersion >= .coordination { write(replica.local.envelope(to: peer, message)) }
+        case .leaseMessage(let message, let peer): write(replica.local.envelope(to: peer, message))
         case .chunk(let envelope):
             bulkLanes.snapshots.taken()
             handle(.received(envelope))
@@ -354,7 +353,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             transport.flush()
         } while applyCommitted()
         applyingSince.store(backlog.since, ordering: .relaxed)
-        version.store(replica.local.version.rawValue, ordering: .relaxed)
+        if replica.local.version != clusterVersion { publishVersion() }
         // One after the other, so that all callers of an event loop are one wake-up to it.
         for answer in proposals.takeAnswers() { answer.tell() }
         for answer in reads.takeAnswers() { answer.tell() }
@@ -445,5 +444,13 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             if case .bootstrap(.clusterExists) = note { rememberCluster() }
         case .stopped(let reason): stopped(reason)
         }
+    }
+
+    @inline(never)
+    private func publishVersion() {
+        let wasServing = clusterVersion >= .oldestServed
+        version.store(replica.local.version.rawValue, ordering: .relaxed)
+        // The leader's workers have stood by since its election.
+        if isLeader, !wasServing { onElection.withLock { $0 }?() }
     }
 }

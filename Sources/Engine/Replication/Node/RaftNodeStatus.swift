@@ -198,13 +198,10 @@ extension RaftNode {
         case .stopped(let reason): return (.stopped, "\(reason)")
         case .member: break
         }
-        if replica.local.store.isWithheld {
-            let isPossible = replica.local.version >= .deepVerification
-            let remedy = isPossible ? "is being rebuilt from a peer" : "will be rebuilt when all members are upgraded"
-            return (.recovering, "the store is damaged and \(remedy)")
-        }
+        if replica.local.store.isWithheld { return (.recovering, "the store is damaged and is being rebuilt from a peer") }
         if replica.local.isTentative { return (.recovering, LocalNode.tentativeReason) }
         if core.isApplyStalled { return (.recovering, "the store has stopped applying writes") }
+        if let obstacle = replica.local.upgradeObstacle { return (.recovering, obstacle) }
         if replica.isCutOff {
             return (.recovering, core.leader == nil ? "there is no leader, and no quorum answers" : "no quorum answers")
         }

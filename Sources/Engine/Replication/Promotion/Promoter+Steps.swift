@@ -256,7 +256,7 @@ extension Promoter {
             try node.configuration.fileSystem.removeAll(node.configuration.statePaths.rehearsal)
             return try found.get()
         }
-        if isCovered == true, state.topology.claims(whenRemoving: succession.founder, at: state.version) { return }
+        if isCovered == true, state.version >= .oldestServed, state.topology.claims(whenRemoving: succession.founder) { return }
         guard let outside else { return }
         let claim = PromotionClaim(
             of: outside, at: succession.fork.index.rawValue, committed: succession.committed.rawValue, for: succession.lineage)

@@ -49,7 +49,7 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
     case file(BackupError)
     /// Another one is being restored by this node.
     case busy(path: String)
-    /// A member runs a release that does not know how, or that could not read the file's records.
+    /// A member runs a release that could not read the file's records.
     case version(UInt32, needed: UInt32)
     /// The file was made of a state that is further than this log.
     case younger(path: String, index: UInt64, applied: UInt64)

@@ -52,10 +52,8 @@ struct RestoreSender: Sendable {
     func prepareState(
         _ file: OpenedBackup, isAmended: Bool, accessIndex: LogIndex, _ attempt: inout RestoreAttempt
     ) async throws(RestoreError) -> UInt64 {
-        // A member of the previous release could not read the header of a self-contained or differential backup.
-        let isTooNew = file.header.contents != nil && file.header.stateVersion < ClusterVersion.lastGoodCopy.rawValue
         let proven = try await blocking { () throws(BackupError) in
-            isAmended || isTooNew ? try saved.repack(file) : file
+            isAmended ? try saved.repack(file) : file
         }
         let body = try await sendState(of: proven, &attempt)
         guard try await ask(about: [body.id], &attempt).missing.isEmpty else { throw Self.tooFewReceivers }

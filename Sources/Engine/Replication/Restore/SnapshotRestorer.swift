@@ -184,8 +184,9 @@ package final class SnapshotRestorer: Sendable {
             progress.byteCount = file.header.fileByteCount + (base?.header.fileByteCount ?? 0)
         }
         let status = await node.status()
-        let needed = max(ClusterVersion.restores.rawValue, file.header.stateVersion)
-        guard status.version >= needed else { throw .version(status.version, needed: needed) }
+        // Below `oldestServed`, the steps of the restore wait like any write.
+        let (version, needed) = (max(status.version, ClusterVersion.oldestServed.rawValue), file.header.stateVersion)
+        guard version >= needed else { throw .version(status.version, needed: needed) }
         guard file.header.index <= status.applied.index else {
             throw .younger(path: path, index: file.header.index, applied: status.applied.index)
         }
@@ -313,13 +314,11 @@ package final class SnapshotRestorer: Sendable {
         do throws(RestoreError) {
             var locked = try await checkLocks(file, saved, excusing: skipsLost ? proof : nil, on: threads)
             do throws(BackupError) { try await proof.claim() } catch { throw RestoreError(error) }
-            try await checkVersion(for: proof)
             do throws(BackupError) { try await proof.run(damaged: damaged, keys: keys, progress: did) } catch {
                 throw RestoreError(error)
             }
             // The proof may have given up locked versions, and a lost body may have come back meanwhile.
             if skipsLost { locked = try await checkLocks(file, saved, excusing: proof, on: threads) }
-            try await checkVersion(for: proof)
             if !proof.lost.isEmpty || !locked.isEmpty {
                 do throws(BackupError) { try await proof.claimLosses() } catch { throw RestoreError(error) }
             }
@@ -330,13 +329,6 @@ package final class SnapshotRestorer: Sendable {
             await proof.abandon()
             throw error
         }
-    }
-
-    private func checkVersion(for proof: RestoreProof) async throws(RestoreError) {
-        let (version, needed) = (await node.status().version, ClusterVersion.lastGoodCopy.rawValue)
-        guard proof.isForked, version < needed else { return }
-        if let reason = await proof.storeProblem() { throw .file(.outsideStore(reason: reason)) }
-        throw .version(version, needed: needed)
     }
 
     /// - Parameter proof: with it, a locked version may be removed if one of its bodies is lost.

@@ -4,7 +4,7 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-/// Below `ClusterVersion.tenants`, one entry can write gigabytes. It is then applied to a checkpoint, which replaces the store.
+/// Without `ApplyRules.boundsWork`, one entry can write gigabytes. It is then applied to a checkpoint, which replaces the store.
 extension StateStorage {
     /// Applies and commits a batch in bounded memory. After an error, the next start finds all of it or nothing.
     ///

@@ -38,7 +38,6 @@ package struct CollectionRound: Sendable {
     let store: String
     let lineage: OutsideID
     let appliedByAll: UInt64
-    let notesClaims: Bool
     let limit: DeletionLimit
     private let keepMilliseconds: UInt64
     private let passed: UInt64
@@ -50,12 +49,11 @@ package struct CollectionRound: Sendable {
     ///   - appliedByAll: an index that every member has applied.
     ///   - token: a random number.
     ///   - now: tells other clusters that this one is running. `passed` stays behind after a long stop.
-    ///   - notesClaims: false while the cluster's version is too old for that.
     package init(
         store: String, lineage: OutsideID, keepMilliseconds: UInt64, passed: UInt64, appliedByAll: UInt64, token: UInt64,
-        now: UInt64? = nil, notesClaims: Bool = true, limit: DeletionLimit = DeletionLimit()
+        now: UInt64? = nil, limit: DeletionLimit = DeletionLimit()
     ) {
-        (self.now, self.notesClaims, self.limit) = (now ?? passed, notesClaims, limit)
+        (self.now, self.limit) = (now ?? passed, limit)
         (self.store, self.lineage, self.keepMilliseconds) = (store, lineage, keepMilliseconds)
         (self.passed, self.appliedByAll, self.token) = (passed, appliedByAll, token)
     }

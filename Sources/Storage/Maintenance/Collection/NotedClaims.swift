@@ -46,7 +46,7 @@ extension CollectionRound {
     }
 
     func note(_ claims: [OutsideClaim], exists: Bool) -> OutsideSteps<Void> {
-        .each(notesClaims ? claims[...] : [], from: ()) { _, claim in
+        .each(claims[...], from: ()) { _, claim in
             .write(.noteClaim(claim, store: store, exists: exists)) { _ in .done(()) }
         }
     }

@@ -38,7 +38,7 @@ extension MetadataStateMachine {
         addingTo account: String, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BucketCount? {
         let isClient = context.cause.map { $0.actor.utf8.first != UInt8(ascii: "(") } ?? false
-        let isLimited = keepsLastGoodCopy && coordination != nil && isClient
+        let isLimited = rules.limitsBuckets && coordination != nil && isClient
         guard let old: BucketCount = try writer.record(KeySchema.bucketCount(of: account)) else {
             return isLimited ? BucketCount(firstID: nextBucketID.value, count: 1) : nil
         }

@@ -1,4 +1,4 @@
-/// The value of "coordination" (docs/formats/coordination.md). The first operation at `ClusterVersion.coordination` creates it.
+/// The value of "coordination" (docs/formats/coordination.md). The first operation at cluster version 11 creates it.
 package struct CoordinationState: FieldRecord {
     /// All revisions that are given out lie above this one. Those below belong to versions from earlier releases.
     package static let revisionFloor: UInt64 = 1 << 47

@@ -31,7 +31,7 @@ package struct LeaseQuestion: FieldRecord {
 }
 
 package struct LeaseTime: FieldRecord {
-    /// The lease is overdue, but may not have ended yet, so the node must ask again. Needs `ClusterVersion.tenants`.
+    /// The lease is overdue, but may not have ended yet, so the node must ask again.
     package static let undecided = LeaseTime(remainingMilliseconds: 1)
 
     /// 0: there is no such lease.

@@ -24,7 +24,7 @@ package struct LeaseRecord: FieldRecord {
     package var confirmedAt: UInt64
     package var objectCount: UInt64
     /// The key of the access record of the user or role that the lease counts against and ends with. Empty for a root user, for
-    /// the library, and below `ClusterVersion.tenants`.
+    /// the library, and below cluster version 14.
     package var user = ""
 
     package init(account: String, holder: String, ttlMilliseconds: UInt64, confirmedAt: UInt64, objectCount: UInt64 = 0) {

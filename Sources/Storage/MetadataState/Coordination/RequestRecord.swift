@@ -3,7 +3,7 @@ package final class RequestAttempt: FieldRecord {
     package let token: IdempotencyToken
     /// 0 for the first attempt.
     package let number: UInt64
-    /// The caller's, which pays for the record. Needs `ClusterVersion.tenants`. It is encoded by what contains the attempt.
+    /// The caller's, which pays for the record. It is encoded by what contains the attempt.
     package let account: String?
     /// Whose share of the account it takes, as in `LeaseRecord.user`. It is encoded after the account.
     package let user: String
@@ -43,7 +43,7 @@ package struct RequestRecord: FieldRecord {
     package var attempt: UInt64
     /// To all changes but the checks. Empty: the write has not been made.
     package var replies: [MetadataReply]
-    /// Nil: it is the embedding program's, or from before `ClusterVersion.tenants`.
+    /// Nil: it is the embedding program's, or from before cluster version 14.
     package var account: String?
     package var user = ""
 

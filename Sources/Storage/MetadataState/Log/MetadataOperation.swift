@@ -112,8 +112,8 @@ extension MetadataOperation.Payload {
     package var neededVersion: ClusterVersion {
         switch self {
         case .change(let change): change.traits.neededVersion
-        case .batchOps(let changes): changes.reduce(.first) { max($0, $1.traits.neededVersion) }
-        case .transaction(let changes): changes.reduce(.changeFeed) { max($0, $1.traits.neededVersion) }
+        case .batchOps(let changes), .transaction(let changes):
+            changes.reduce(.oldestServed) { max($0, $1.traits.neededVersion) }
         }
     }
 
@@ -125,7 +125,7 @@ extension MetadataOperation.Payload {
         }
     }
 
-    /// With a time that has certainly passed in each such change. It then needs `ClusterVersion.controls`.
+    /// With a time that has certainly passed in each such change.
     package func releasing(at passed: UInt64) -> Self {
         switch self {
         case .change(let change): .change(change.releasing(at: passed))

@@ -46,6 +46,6 @@ extension MetadataChange {
 }
 
 extension MetadataOperation.Payload {
-    /// On the worst state, from `ClusterVersion.tenants` on.
+    /// On the worst state. Old logs may exceed it (`ApplyRules.boundsWork`).
     package var cost: OperationCost { changes.reduce(.entry) { $0 + $1.cost } }
 }

@@ -53,7 +53,7 @@ extension LoggedRequest {
 
 struct OperationTraits {
     let type: OperationType
-    private(set) var neededVersion: ClusterVersion
+    let neededVersion: ClusterVersion
     private(set) var storedBody: StoredBody?
     private(set) var inlineByteCount = 0
     let approximateByteCount: Int
@@ -62,13 +62,13 @@ struct OperationTraits {
 
     /// - Parameters:
     ///   - neededVersion: the first cluster version whose members can apply the request. Older members would stop on it.
-    ///   - body: the body that the request brings along, which may raise the needed version.
+    ///   - body: the body that the request brings along.
     ///   - extraByteCount: the size of the other fields that can be large.
     ///   - priority: how long it is still accepted as the disk fills.
     ///   - positionCount: the places that it takes in the order of all changes. A rename makes one object and removes another.
     @inline(__always)
     init(
-        _ type: OperationType, needs neededVersion: ClusterVersion, body: VersionBody?, extraByteCount: Int,
+        _ type: OperationType, needs neededVersion: ClusterVersion = .oldestServed, body: VersionBody?, extraByteCount: Int,
         priority: SpacePriority = .ordinary, positionCount: UInt32 = 1
     ) {
         (self.type, self.neededVersion, self.priority, self.positionCount) = (
@@ -77,31 +77,10 @@ struct OperationTraits {
         switch body {
         case nil: break
         case .inline(let bytes)?: inlineByteCount = bytes.readableBytes
-        case .stored(let stored, _)?:
-            storedBody = stored
-            if stored.id.isBornOutside { self.neededVersion = max(neededVersion, .outsideStores) }
-        case .external(let description, _)?:
-            inlineByteCount = description.readableBytes
-            self.neededVersion = max(neededVersion, .changeFeed)
+        case .stored(let stored, _)?: storedBody = stored
+        case .external(let description, _)?: inlineByteCount = description.readableBytes
         }
         approximateByteCount = 512 + inlineByteCount + extraByteCount
-    }
-
-    /// Every request that has conditions must pass them here, because they may raise the needed version.
-    @inline(__always)
-    func under(_ conditions: borrowing WriteConditions) -> OperationTraits {
-        var traits = self
-        if conditions.needsCoordination { traits.neededVersion = max(neededVersion, .coordination) }
-        if conditions.ifMatch.count + conditions.ifNoneMatch.count > 0, conditions.hasLongTag() {
-            traits.neededVersion = max(neededVersion, .storeCalls)
-        }
-        return traits
-    }
-}
-
-extension ClusterVersion {
-    static func needed(for algorithm: ChecksumAlgorithm?) -> ClusterVersion {
-        algorithm?.needsMoreChecksums == true ? .moreChecksums : .first
     }
 }
 

@@ -13,7 +13,7 @@ extension AbandonBodies: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.abandonBodies, needs: .first, body: nil, extraByteCount: 16 * ids.count, priority: .removing)
+        OperationTraits(.abandonBodies, body: nil, extraByteCount: 16 * ids.count, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -11,9 +11,7 @@ extension AbortMultipartUpload: LoggedRequest {
     package var change: MetadataChange { .abortMultipartUpload(upload) }
     var targetBucket: BucketReference? { upload.bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.abortMultipartUpload, needs: .first, body: nil, extraByteCount: 0, priority: .removing)
-    }
+    var traits: OperationTraits { OperationTraits(.abortMultipartUpload, body: nil, extraByteCount: 0, priority: .removing) }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(upload) }
 

@@ -20,8 +20,7 @@ extension AcknowledgeReleased: LoggedRequest {
     var targetBucket: BucketReference? { account.isEmpty ? bucket : nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(
-            .acknowledgeReleased, needs: .coordination, body: nil, extraByteCount: 8 * ids.count, priority: .removing)
+        OperationTraits(.acknowledgeReleased, body: nil, extraByteCount: 8 * ids.count, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

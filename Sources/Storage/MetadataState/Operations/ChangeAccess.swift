@@ -27,9 +27,7 @@ extension ChangeAccess: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         let byteCount = changes.reduce(0) { $0 + $1.key.utf8.count + ($1.value?.count ?? 0) }
-        return OperationTraits(
-            .changeAccess, needs: owner == nil ? .accessRecords : .tenants, body: nil, extraByteCount: byteCount,
-            priority: priority)
+        return OperationTraits(.changeAccess, body: nil, extraByteCount: byteCount, priority: priority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

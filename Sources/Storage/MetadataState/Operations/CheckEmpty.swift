@@ -23,9 +23,7 @@ extension CheckEmpty: LoggedRequest {
     package var change: MetadataChange { .checkEmpty(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.checkEmpty, needs: .storeCalls, body: nil, extraByteCount: prefix.count, priority: .removing)
-    }
+    var traits: OperationTraits { OperationTraits(.checkEmpty, body: nil, extraByteCount: prefix.count, priority: .removing) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

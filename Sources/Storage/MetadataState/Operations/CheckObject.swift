@@ -30,9 +30,7 @@ extension CheckObject: LoggedRequest {
     package var change: MetadataChange { .checkObject(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits {
-        OperationTraits(.checkObject, needs: .changeFeed, body: nil, extraByteCount: 0, priority: .removing).under(conditions)
-    }
+    var traits: OperationTraits { OperationTraits(.checkObject, body: nil, extraByteCount: 0, priority: .removing) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

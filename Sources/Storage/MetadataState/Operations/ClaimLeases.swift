@@ -9,9 +9,7 @@ extension ClaimLeases: LoggedRequest {
     package var change: MetadataChange { .claimLeases(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.claimLeases, needs: .coordination, body: nil, extraByteCount: 0, priority: .urgent)
-    }
+    var traits: OperationTraits { OperationTraits(.claimLeases, body: nil, extraByteCount: 0, priority: .urgent) }
 
     func encode(to encoder: inout OperationEncoder) {}
 

@@ -28,13 +28,7 @@ extension CompleteMultipartUpload: LoggedRequest {
     package var change: MetadataChange { .completeMultipartUpload(self) }
     var targetBucket: BucketReference? { upload.bucket }
     var objectKeys: [ObjectKey] { [upload.key] }
-    var traits: OperationTraits {
-        let needed = parts.reduce(ClusterVersion.needed(for: checksum?.algorithm)) {
-            max($0, $1.etag.isLong ? ClusterVersion.storeCalls : .needed(for: $1.checksum?.algorithm))
-        }
-        return OperationTraits(.completeMultipartUpload, needs: needed, body: nil, extraByteCount: 128 * parts.count).under(
-            conditions)
-    }
+    var traits: OperationTraits { OperationTraits(.completeMultipartUpload, body: nil, extraByteCount: 128 * parts.count) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(upload)

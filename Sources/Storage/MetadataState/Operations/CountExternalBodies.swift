@@ -9,9 +9,7 @@ extension CountExternalBodies: LoggedRequest {
     package var change: MetadataChange { .countExternalBodies(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.countExternalBodies, needs: .coordination, body: nil, extraByteCount: 0, priority: .growing)
-    }
+    var traits: OperationTraits { OperationTraits(.countExternalBodies, body: nil, extraByteCount: 0, priority: .growing) }
 
     func encode(to encoder: inout OperationEncoder) {}
 

@@ -1,7 +1,7 @@
 /// The result of a `MetadataCensus`. It is ignored if the quota has another epoch by now, or has been counted.
 package struct CountMetadata: Hashable, Sendable {
     package var quotaKey: [UInt8]
-    /// 0 begins the count of a quota from before `ClusterVersion.tenants`.
+    /// 0 begins the count of a quota from before cluster version 14.
     package var epoch: UInt64
     package var inherited: UInt64
 
@@ -16,9 +16,7 @@ extension CountMetadata: LoggedRequest {
     package var change: MetadataChange { .countMetadata(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.countMetadata, needs: .tenants, body: nil, extraByteCount: 0, priority: .urgent)
-    }
+    var traits: OperationTraits { OperationTraits(.countMetadata, body: nil, extraByteCount: 0, priority: .urgent) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(quotaKey.span)

@@ -23,8 +23,7 @@ extension CreateBucket: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        // `createBucketWithDocuments` is newer than some kinds of documents.
-        let needed = documents.kinds.map { max(.accessControlLists, $0.neededVersion) }.max() ?? .first
+        let needed = documents.kinds.map(\.neededVersion).max() ?? .oldestServed
         return OperationTraits(
             documents.isEmpty ? .createBucket : .createBucketWithDocuments, needs: needed, body: nil,
             extraByteCount: documents.byteCount)

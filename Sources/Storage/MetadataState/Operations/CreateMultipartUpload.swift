@@ -32,10 +32,9 @@ extension CreateMultipartUpload: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         guard let protection else {
-            return OperationTraits(.createMultipartUpload, needs: .needed(for: checksumAlgorithm), body: nil, extraByteCount: 0)
+            return OperationTraits(.createMultipartUpload, body: nil, extraByteCount: 0)
         }
-        return OperationTraits(
-            .createProtectedUpload, needs: .controls, body: nil, extraByteCount: protection.encryption?.byteCount ?? 0)
+        return OperationTraits(.createProtectedUpload, body: nil, extraByteCount: protection.encryption?.byteCount ?? 0)
     }
 
     package static func unwrap(_ reply: MetadataReply) -> UploadID {

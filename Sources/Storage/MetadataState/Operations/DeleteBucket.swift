@@ -12,9 +12,7 @@ extension DeleteBucket: LoggedRequest {
     package var change: MetadataChange { .deleteBucket(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.deleteBucket, needs: .first, body: nil, extraByteCount: 0, priority: .removing)
-    }
+    var traits: OperationTraits { OperationTraits(.deleteBucket, body: nil, extraByteCount: 0, priority: .removing) }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(bucket) }
 

@@ -28,10 +28,7 @@ extension DeleteObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(
-            release == nil ? .deleteObject : .deleteWithRelease, needs: release == nil ? .first : .controls, body: nil,
-            extraByteCount: 0, priority: .removing
-        ).under(conditions)
+        OperationTraits(release == nil ? .deleteObject : .deleteWithRelease, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     var predictedReply: MetadataReply? {

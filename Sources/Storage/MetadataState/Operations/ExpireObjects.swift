@@ -60,7 +60,7 @@ extension ExpireObjects: LoggedRequest {
     var objectKeys: [ObjectKey] { items.map(\.key) }
     var traits: OperationTraits {
         OperationTraits(
-            .expireObjects, needs: items.contains { $0.kind == .transition } ? .outsideStores : .controls, body: nil,
+            .expireObjects, body: nil,
             extraByteCount: items.reduce(0) { $0 + 48 + $1.key.bytes.count },
             priority: .removing, positionCount: UInt32(max(1, items.count)))
     }

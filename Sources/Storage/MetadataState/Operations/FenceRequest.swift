@@ -15,9 +15,7 @@ extension FenceRequest: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         let isOwned = attempt.account != nil
-        return OperationTraits(
-            isOwned ? .fenceOwnedRequest : .fenceRequest, needs: isOwned ? .tenants : .coordination, body: nil,
-            extraByteCount: 0, priority: .removing)
+        return OperationTraits(isOwned ? .fenceOwnedRequest : .fenceRequest, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -14,8 +14,7 @@ extension ForgetRequests: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(
-            .forgetRequests, needs: .coordination, body: nil, extraByteCount: 32 * requests.count, priority: .urgent)
+        OperationTraits(.forgetRequests, body: nil, extraByteCount: 32 * requests.count, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) {

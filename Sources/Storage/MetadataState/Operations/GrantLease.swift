@@ -22,11 +22,7 @@ extension GrantLease: LoggedRequest {
     package var change: MetadataChange { .grantLease(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(
-            user.isEmpty ? .grantLease : .grantUserLease, needs: user.isEmpty ? .coordination : .tenants, body: nil,
-            extraByteCount: 0)
-    }
+    var traits: OperationTraits { OperationTraits(user.isEmpty ? .grantLease : .grantUserLease, body: nil, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(account)

@@ -24,7 +24,7 @@ extension KeepLeases: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         OperationTraits(
-            .keepLeases, needs: .coordination, body: nil, extraByteCount: 8 * (confirmed.count + expired.count),
+            .keepLeases, body: nil, extraByteCount: 8 * (confirmed.count + expired.count),
             priority: .urgent, positionCount: 2 * UInt32(LeaseLimits.objectCountMax))
     }
 

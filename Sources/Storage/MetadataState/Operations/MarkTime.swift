@@ -11,9 +11,7 @@ extension MarkTime: LoggedRequest {
     package var change: MetadataChange { .markTime(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.markTime, needs: .controls, body: nil, extraByteCount: 0, priority: .urgent)
-    }
+    var traits: OperationTraits { OperationTraits(.markTime, body: nil, extraByteCount: 0, priority: .urgent) }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(record: mark) }
 

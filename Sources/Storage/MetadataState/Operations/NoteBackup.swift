@@ -13,7 +13,7 @@ extension NoteBackup: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         // There is only one such record, so a full cluster accepts it.
-        OperationTraits(.noteBackup, needs: .lastBackup, body: nil, extraByteCount: 0, priority: .removing)
+        OperationTraits(.noteBackup, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(record: backup) }

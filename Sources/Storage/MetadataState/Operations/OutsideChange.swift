@@ -42,18 +42,15 @@ extension OutsideChange: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         // Moving bodies out is a way to free a disk that is nearly full.
-        var (copyCount, priority, version) = (0, SpacePriority.removing, ClusterVersion.outsideStores)
+        var (copyCount, priority) = (0, SpacePriority.removing)
         switch self {
         case .release(let copies), .expire(let copies, _), .forget(let copies, _): copyCount = copies.count
         case .reserve(_, _, _, _, let forMove): priority = forMove ? .removing : .ordinary
         case .beginReturn: priority = .ordinary
-        case .lineage(let change): version = change.kind.neededVersion
-        case .noteClaim: (copyCount, version) = (1, .lastGoodCopy)
-        case .amendPlace: version = StoredFeature.amendments.neededVersion
+        case .noteClaim: copyCount = 1
         default: break
         }
-        return OperationTraits(
-            .outside, needs: version, body: nil, extraByteCount: 96 * copyCount, priority: priority)
+        return OperationTraits(.outside, body: nil, extraByteCount: 96 * copyCount, priority: priority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -11,9 +11,7 @@ extension PauseLifecycle: LoggedRequest {
     package var change: MetadataChange { .pauseLifecycle(self) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.pauseLifecycle, needs: .controls, body: nil, extraByteCount: 0, priority: .removing)
-    }
+    var traits: OperationTraits { OperationTraits(.pauseLifecycle, body: nil, extraByteCount: 0, priority: .removing) }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(isPaused) }
 

@@ -28,7 +28,7 @@ package final class PutObject: Sendable {
     }
 }
 
-// A new field belongs into `replacing`, `withoutLongMatches` and `==`, too.
+// A new field belongs into `replacing` and `==`, too.
 extension PutObject: Hashable {
     package static func == (left: PutObject, right: PutObject) -> Bool {
         left.bucket == right.bucket && left.key == right.key && left.body == right.body && left.etag == right.etag
@@ -49,14 +49,8 @@ extension PutObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        guard let protection else {
-            let needed: ClusterVersion = etag.isLong ? .storeCalls : .needed(for: checksum?.algorithm)
-            return OperationTraits(.putObject, needs: needed, body: body, extraByteCount: 0).under(conditions)
-        }
-        return OperationTraits(
-            .putProtectedObject, needs: etag.isLong ? .storeCalls : .controls, body: body,
-            extraByteCount: protection.encryption?.byteCount ?? 0
-        ).under(conditions)
+        guard let protection else { return OperationTraits(.putObject, body: body, extraByteCount: 0) }
+        return OperationTraits(.putProtectedObject, body: body, extraByteCount: protection.encryption?.byteCount ?? 0)
     }
 
     /// Only the time of the new version is unknown.

@@ -8,7 +8,7 @@ package struct PutPart: Hashable, Sendable {
     package var etag: EntityTag
     package var checksum: ObjectChecksum?
     /// The part's CRC64NVME, in an upload without an algorithm. If all parts have one, the object gets its default checksum from them.
-    /// It is separate from `checksum`, where the client may have chosen another algorithm. Needs `StoredFeature.moreChecksums`.
+    /// It is separate from `checksum`, where the client may have chosen another algorithm.
     package var crc64: UInt64?
 
     package init(
@@ -30,12 +30,7 @@ extension PutPart: LoggedRequest {
     package var change: MetadataChange { .putPart(self) }
     var targetBucket: BucketReference? { upload.bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        var needed = max(.needed(for: checksum?.algorithm), crc64 == nil ? .first : ClusterVersion.moreChecksums)
-        if case .external = body { needed = .coordination }
-        if etag.isLong { needed = .storeCalls }
-        return OperationTraits(crc64 == nil ? .putPart : .putPartWithCRC64, needs: needed, body: body, extraByteCount: 0)
-    }
+    var traits: OperationTraits { OperationTraits(crc64 == nil ? .putPart : .putPartWithCRC64, body: body, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(upload)

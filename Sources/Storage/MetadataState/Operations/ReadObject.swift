@@ -22,8 +22,7 @@ extension ReadObject: LoggedRequest {
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
-        OperationTraits(
-            .readObject, needs: .coordination, body: nil, extraByteCount: 0, priority: withBody ? .ordinary : .removing)
+        OperationTraits(.readObject, body: nil, extraByteCount: 0, priority: withBody ? .ordinary : .removing)
     }
 
     package static func unwrap(_ reply: MetadataReply) -> ReadResult? {

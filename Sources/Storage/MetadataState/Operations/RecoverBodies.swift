@@ -13,7 +13,7 @@ extension RecoverBodies: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
-        OperationTraits(.recoverBodies, needs: .sites, body: nil, extraByteCount: 16 * ids.count, priority: .removing)
+        OperationTraits(.recoverBodies, body: nil, extraByteCount: 16 * ids.count, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) { AbandonBodies(ids: ids).encode(to: &encoder) }

@@ -38,10 +38,7 @@ extension RenameObject: LoggedRequest {
     package var change: MetadataChange { .renameObject(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [source, destination] }
-    var traits: OperationTraits {
-        OperationTraits(.renameObject, needs: .renaming, body: nil, extraByteCount: 0, positionCount: 2).under(conditions)
-            .under(sourceConditions)
-    }
+    var traits: OperationTraits { OperationTraits(.renameObject, body: nil, extraByteCount: 0, positionCount: 2) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

@@ -17,7 +17,7 @@ extension RevokeLease: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         OperationTraits(
-            .revokeLease, needs: .coordination, body: nil, extraByteCount: 0, priority: .urgent,
+            .revokeLease, body: nil, extraByteCount: 0, priority: .urgent,
             positionCount: UInt32(LeaseLimits.objectCountMax))
     }
 

@@ -22,9 +22,7 @@ extension RewrapKey: LoggedRequest {
     package var change: MetadataChange { .rewrapKey(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits {
-        OperationTraits(.rewrapKey, needs: .controls, body: nil, extraByteCount: 0, priority: .growing)
-    }
+    var traits: OperationTraits { OperationTraits(.rewrapKey, body: nil, extraByteCount: 0, priority: .growing) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

@@ -20,12 +20,6 @@ extension SetBucketDocument: LoggedRequest {
     package var change: MetadataChange { .setBucketDocument(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
-    private var neededVersion: ClusterVersion {
-        guard kind == .lifecycle, let rules = try? LifecycleConfiguration(document: bytes), !rules.storageClasses.isEmpty else {
-            return kind.neededVersion
-        }
-        return .outsideStores
-    }
 
     private var defaultPriority: SpacePriority {
         if kind.affectsAccess { return SpacePriority(replacing: 0, with: bytes.count) }
@@ -35,7 +29,7 @@ extension SetBucketDocument: LoggedRequest {
 
     var traits: OperationTraits {
         OperationTraits(
-            .setBucketDocument, needs: neededVersion, body: nil, extraByteCount: bytes.count,
+            .setBucketDocument, needs: kind.neededVersion, body: nil, extraByteCount: bytes.count,
             priority: priority ?? defaultPriority)
     }
 

@@ -14,7 +14,7 @@ extension SetBucketLock: LoggedRequest {
     package var change: MetadataChange { .setBucketLock(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits { OperationTraits(.setBucketLock, needs: .controls, body: nil, extraByteCount: 0) }
+    var traits: OperationTraits { OperationTraits(.setBucketLock, body: nil, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

@@ -21,8 +21,7 @@ extension SetBucketTagging: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         OperationTraits(
-            expected == nil ? .setBucketTagging : .swapBucketTagging, needs: expected == nil ? .first : .swapsBucketTags,
-            body: nil, extraByteCount: tags.encodedByteCount)
+            expected == nil ? .setBucketTagging : .swapBucketTagging, body: nil, extraByteCount: tags.encodedByteCount)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -15,7 +15,7 @@ extension SetBucketVersioning: LoggedRequest {
     package var change: MetadataChange { .setBucketVersioning(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits { OperationTraits(.setBucketVersioning, needs: .first, body: nil, extraByteCount: 0) }
+    var traits: OperationTraits { OperationTraits(.setBucketVersioning, body: nil, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

@@ -19,7 +19,7 @@ extension SetCursor: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         // It counts as removing because there are few cursors, and each one replaces its predecessor.
-        OperationTraits(.setCursor, needs: .changeFeed, body: nil, extraByteCount: 0, priority: .urgent)
+        OperationTraits(.setCursor, body: nil, extraByteCount: 0, priority: .urgent)
     }
 
     func encode(to encoder: inout OperationEncoder) {

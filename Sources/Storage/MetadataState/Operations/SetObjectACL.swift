@@ -34,7 +34,7 @@ extension SetObjectACL: LoggedRequest {
         // There is no bound on the number of objects, so even a little growth adds up.
         let byteCount = accessControlList.utf8.count
         return OperationTraits(
-            .setObjectACL, needs: .accessControlLists, body: nil, extraByteCount: byteCount,
+            .setObjectACL, body: nil, extraByteCount: byteCount,
             priority: byteCount > expected.utf8.count ? .growing : .urgent)
     }
 

@@ -28,9 +28,7 @@ extension SetObjectAttributes: LoggedRequest {
     package var change: MetadataChange { .setAttributes(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits {
-        OperationTraits(.setAttributes, needs: .storeCalls, body: nil, extraByteCount: 0).under(conditions)
-    }
+    var traits: OperationTraits { OperationTraits(.setAttributes, body: nil, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

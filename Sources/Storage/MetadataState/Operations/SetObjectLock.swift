@@ -28,7 +28,7 @@ extension SetObjectLock: LoggedRequest {
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
         // A full disk must neither let a retention run out nor keep a hold from being lifted.
-        OperationTraits(.setObjectLock, needs: .controls, body: nil, extraByteCount: 0, priority: .removing)
+        OperationTraits(.setObjectLock, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

@@ -22,9 +22,7 @@ extension SetObjectTagging: LoggedRequest {
     package var change: MetadataChange { .setObjectTagging(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits {
-        OperationTraits(.setObjectTagging, needs: .first, body: nil, extraByteCount: tags.encodedByteCount)
-    }
+    var traits: OperationTraits { OperationTraits(.setObjectTagging, body: nil, extraByteCount: tags.encodedByteCount) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

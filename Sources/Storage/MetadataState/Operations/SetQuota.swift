@@ -19,7 +19,7 @@ package struct SetQuota: Hashable, Sendable {
     /// The bucket's name, or the account's canonical id.
     package var name: String
     package var quota: Quota
-    /// The limits that keep their stored values, whatever `quota` says. Keeping any needs `StoredFeature.amendments`.
+    /// The limits that keep their stored values, whatever `quota` says.
     package var kept: Limits
 
     package init(_ scope: Scope, _ name: String, quota: Quota, keeping kept: Limits = []) {
@@ -44,8 +44,7 @@ extension SetQuota: LoggedRequest {
     var traits: OperationTraits {
         let type: OperationType =
             !kept.isEmpty ? .amendQuota : quota.metadataByteCountMax == nil ? .setQuota : .setQuotaWithAllowance
-        return OperationTraits(
-            type, needs: type == .setQuota ? .controls : .tenants, body: nil, extraByteCount: 0, priority: .removing)
+        return OperationTraits(type, body: nil, extraByteCount: 0, priority: .removing)
     }
 
     func encode(to encoder: inout OperationEncoder) {

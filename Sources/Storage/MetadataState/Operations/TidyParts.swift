@@ -16,7 +16,7 @@ extension TidyParts: LoggedRequest {
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
         let priority: SpacePriority = if case .run = self { .urgent } else { .growing }
-        return OperationTraits(.tidyParts, needs: .tenants, body: nil, extraByteCount: 1024, priority: priority)
+        return OperationTraits(.tidyParts, body: nil, extraByteCount: 1024, priority: priority)
     }
 
     func encode(to encoder: inout OperationEncoder) {

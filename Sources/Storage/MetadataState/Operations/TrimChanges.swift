@@ -11,9 +11,7 @@ extension TrimChanges: LoggedRequest {
     package var change: MetadataChange { .trimChanges(position) }
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
-    var traits: OperationTraits {
-        OperationTraits(.trimChanges, needs: .changeFeed, body: nil, extraByteCount: 0, priority: .urgent)
-    }
+    var traits: OperationTraits { OperationTraits(.trimChanges, body: nil, extraByteCount: 0, priority: .urgent) }
 
     func encode(to encoder: inout OperationEncoder) { encoder.write(position) }
 

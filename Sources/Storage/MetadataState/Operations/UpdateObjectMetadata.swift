@@ -29,9 +29,7 @@ extension UpdateObjectMetadata: LoggedRequest {
     package var change: MetadataChange { .updateMetadata(self) }
     var targetBucket: BucketReference? { bucket }
     var objectKeys: [ObjectKey] { [key] }
-    var traits: OperationTraits {
-        OperationTraits(.updateMetadata, needs: .first, body: nil, extraByteCount: 0).under(conditions)
-    }
+    var traits: OperationTraits { OperationTraits(.updateMetadata, body: nil, extraByteCount: 0) }
 
     func encode(to encoder: inout OperationEncoder) {
         encoder.write(bucket)

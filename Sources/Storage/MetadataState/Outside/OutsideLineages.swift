@@ -14,7 +14,7 @@ package struct OutsideLineages: FieldRecord {
     /// - Parameters:
     ///   - index: the index of the state in the lineage that it leaves.
     ///   - names: the stores in which it has live copies, and has therefore taken a claim.
-    ///   - tail: from the last entry that is known to be committed to the last that the state has applied. Needs cluster version 14.
+    ///   - tail: from the last entry that is known to be committed to the last that the state has applied.
     package mutating func fork(
         to lineage: OutsideID, at index: UInt64, stores names: [String], tail: ClosedRange<UInt64>? = nil
     ) {
@@ -253,8 +253,6 @@ package struct LineageChange: FieldRecord {
         case stamp = 7
         /// The claim on `index` in lineage `other` is no longer owed.
         case settleClaim = 8
-
-        var neededVersion: ClusterVersion { rawValue > Self.fork.rawValue ? .lastGoodCopy : .outsideStores }
     }
 
     package var kind: Kind

@@ -1,4 +1,4 @@
-/// How much work on parts one log entry does, from `ClusterVersion.tenants` on. These are rules of the state machine, so another
+/// How much work on parts one log entry does, from cluster version 14 on. These are rules of the state machine, so another
 /// value needs another cluster version.
 package enum PartLimits {
     /// A version with more parts keeps them in a `PartList`. An entry may have to copy a thousand manifests of this size.

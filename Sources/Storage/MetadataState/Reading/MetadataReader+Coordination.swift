@@ -1,7 +1,7 @@
 import KeyValueStore
 
 extension MetadataReader {
-    /// Nil until the first write at `ClusterVersion.coordination`.
+    /// Nil until the first write at cluster version 11.
     package func coordination() throws(MetadataReadError) -> CoordinationState? {
         try record(KeySchema.coordination, in: KeySchema.system, CoordinationState.decode)
     }

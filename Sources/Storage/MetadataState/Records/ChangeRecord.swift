@@ -21,7 +21,7 @@ package struct ChangeCause: Hashable, Sendable {
     /// Who asked for it: the id of a user or a role's session, or an account's canonical id.
     package var actor: String
     package var means: Means
-    /// Set if the client may repeat the write. The change feed does not keep it. Needs `ClusterVersion.coordination`.
+    /// Set if the client may repeat the write. The change feed does not keep it.
     package var request: RequestAttempt? {
         get { if case .both(let request, _)? = conditions { request } else { nil } }
         set { conditions = Conditions(newValue, grounds) }
@@ -115,7 +115,7 @@ package struct ChangeRecord: Hashable, Sendable {
     package var size: UInt64
     package var etag: EntityTag
     package var tags: [ResourceTag]
-    /// 0 for changes to buckets, and for those from before `ClusterVersion.coordination`.
+    /// 0 for changes to buckets, and for those from before cluster version 11.
     package var revision: UInt64
     /// Only of a change to a bucket, from `ClusterVersion.safeDefaults` on.
     package var formerRules: FormerRules?
@@ -141,13 +141,13 @@ package struct ChangeRecord: Hashable, Sendable {
         self.revision = revision
     }
 
-    /// The ETag of a change to a bucket's settings that affects nobody's rights, from `ClusterVersion.lastGoodCopy` on.
+    /// The ETag of a change to a bucket's settings that affects nobody's rights, from cluster version 14 on.
     static var sameAccessMark: EntityTag { EntityTag(high: 0, low: 1) }
 
     /// Whether the bucket may admit other callers after this change than before.
     package var mayAffectBucketAccess: Bool { kind == .bucketChanged && etag != Self.sameAccessMark }
 
-    /// Whether the change's event takes its sequencer from the revision, as changes to objects do from `ClusterVersion.epochs` on.
+    /// Whether the change's event takes its sequencer from the revision, as changes to objects do from cluster version 14 on.
     /// It is stored, so that an event that is repeated after an upgrade keeps its sequencer.
     package var isSequencedByRevision: Bool { revision != 0 && revisedLayout == Self.sequencedLayoutVersion }
 

@@ -35,7 +35,7 @@ package struct VersionRecord: Hashable, Sendable {
     package var isRenamed = false
     /// What clients see. A client may have supplied it, so it decides at most the age of this version.
     package var modifiedMilliseconds: UInt64
-    /// How much earlier than the write or the rename that time is. Always 0 below `ClusterVersion.lastGoodCopy`.
+    /// How much earlier than the write or the rename that time is. Always 0 below cluster version 14.
     package var backdatingMilliseconds: UInt64 = 0
     package var size: UInt64
     package var etag: EntityTag
@@ -48,7 +48,7 @@ package struct VersionRecord: Hashable, Sendable {
     package var bodyID: BodyID?
     /// With `hasToken`.
     package var token: IdempotencyToken?
-    /// 0: it was written before `ClusterVersion.coordination`. See `StateDigest.legacyRevision`.
+    /// 0: it was written before cluster version 11. See `StateDigest.legacyRevision`.
     package var revision: UInt64 = 0
     /// 0: none. It counts only while the version is the newest of its key.
     package var lease: UInt64 = 0

@@ -37,13 +37,8 @@ package struct WriteConditions: Hashable, Sendable {
 
     package var isEmpty: Bool {
         ifMatch.isEmpty && ifNoneMatch.isEmpty && ifMatchLastModifiedMilliseconds == nil && ifMatchSize == nil
-            && !needsCoordination
+            && ifRevision == nil && lease === nil
     }
-
-    var needsCoordination: Bool { ifRevision != nil || lease !== nil }
-
-    @inline(never)
-    func hasLongTag() -> Bool { ifMatch.contains { $0.isLong } || ifNoneMatch.contains { $0.isLong } }
 }
 
 /// By what a request is known when it comes again.

@@ -21,7 +21,7 @@ package enum StateAmendment: Sendable {
     case rewrap(RewrapKey)
     case keep(AccessChange)
     case keepDocument(BucketDocumentKind, [UInt8], bucket: String)
-    /// Begins the new lineage, with ancestors only in these stores. A restore through the log needs `ClusterVersion.lastGoodCopy`.
+    /// Begins the new lineage, with ancestors only in these stores.
     case fork(OutsideID, claimed: Set<String>)
     /// Moves a state whose last entries may never have been committed to a lineage of its own. A claim on those entries would look
     /// like a clone's to a cluster that goes on without them, and would stop its collector. From cluster version 14, a range claims them.
@@ -123,7 +123,7 @@ extension MetadataStateMachine {
                 guard let state = outside else { break }
                 // A horizon is committed too, and a claim below it would be refused.
                 let shared = state.stores.reduce(committed) { max($0, state.lineages[store: $1.name].horizon) }
-                let tail = version >= .epochs ? min(shared, index)...index : nil
+                let tail = ApplyRules(at: version).claimsUncommittedTail ? min(shared, index)...index : nil
                 outside?.lineages.fork(to: lineage, at: shared, stores: state.stores.map(\.name), tail: tail)
             case .finishPartTasks:
                 try startMeter(in: nil, &writer)

@@ -37,7 +37,7 @@ package struct PutObjectResult: Hashable, Sendable {
     package var bucketVersioning: BucketVersioning
     /// The write was acknowledged at the eventual level. Never stored.
     package var isEventual = false
-    /// 0 below `ClusterVersion.coordination`, and for an eventual write.
+    /// 0 below cluster version 11, and for an eventual write.
     package var revision: UInt64
 
     package init(

@@ -45,7 +45,7 @@ extension MetadataStateMachine {
         // Quotas have counted the upload and its parts, so a completion never needs more room.
         var kept = PartNumbers()
         for part in chosen { kept.insert(part.number) }
-        let isListed = defersParts && chosen.count > PartLimits.unlistedCountMax
+        let isListed = rules.boundsWork && chosen.count > PartLimits.unlistedCountMax
         var rest = parts
         if !isListed {
             rest.removeAll { kept.contains($0.number) }

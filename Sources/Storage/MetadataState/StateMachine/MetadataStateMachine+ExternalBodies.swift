@@ -7,7 +7,7 @@ extension MetadataStateMachine {
     private static let censusStep = (versionCount: 1000, byteCount: 1 << 20)
 
     /// Whether the remaining expired leases are left for another entry.
-    var hasReleasedEnough: Bool { defersParts && releasedByteCount >= OperationCost.pieceByteCount }
+    var hasReleasedEnough: Bool { rules.boundsWork && releasedByteCount >= OperationCost.pieceByteCount }
 
     /// The descriptions of an external version, with the sizes of the bodies. None if a list has the references instead.
     private func bodies(

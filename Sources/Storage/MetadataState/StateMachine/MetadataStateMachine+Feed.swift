@@ -68,7 +68,7 @@ extension MetadataStateMachine {
             kind, timestamp: context.timestamp, precedingByteCount: feed.byteCount, cause: cause, bucket: bucket.name,
             bucketID: bucket.id, key: key,
             versionID: versionID, size: version.size, etag: version.etag, tags: version.tags, revision: version.revision,
-            isSequencedByRevision: keepsLastGoodCopy
+            isSequencedByRevision: rules.sequencesByRevision
         )
         change.formerRules = version.formerRules
         change.encode(into: &encoded)
@@ -82,14 +82,16 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) {
         var version = ending(formerRules, of: bucket)
-        if keepsLastGoodCopy, !affectsAccess { version.etag = ChangeRecord.sameAccessMark }
+        if rules.marksUnchangedAccess, !affectsAccess { version.etag = ChangeRecord.sameAccessMark }
         keep(.bucketChanged, of: bucket, context, version: version, &writer)
     }
 
     /// - Parameter rules: the notification document that a change replaces or deletes. Events that are pending still need it.
     func ending(_ rules: [UInt8], of bucket: BucketView) -> ChangedVersion {
         var version = ChangedVersion()
-        if hasSafeDefaults, !rules.isEmpty { version.formerRules = FormerRules(owner: bucket.owner, document: rules) }
+        if self.rules.hasSafeDefaults, !rules.isEmpty {
+            version.formerRules = FormerRules(owner: bucket.owner, document: rules)
+        }
         return version
     }
 

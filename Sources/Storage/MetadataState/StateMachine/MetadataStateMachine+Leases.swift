@@ -70,7 +70,7 @@ extension MetadataStateMachine {
         releasedByteCount = 0
         for id in request.expired where objectCount < LeaseLimits.objectCountMax {
             guard let lease: LeaseRecord = try writer.record(KeySchema.lease(id)) else { continue }
-            if hasReleasedEnough || defersParts && objectCount + lease.objectCount > LeaseLimits.objectCountMax { break }
+            if hasReleasedEnough || rules.boundsWork && objectCount + lease.objectCount > LeaseLimits.objectCountMax { break }
             try end(lease, id: id, actor: lease.holder, &context, &writer, &effects)
             objectCount += lease.objectCount
             coordination?.expiredLeaseCount += 1
@@ -135,7 +135,7 @@ extension MetadataStateMachine {
     func followsRename(lease id: UInt64, _ context: ChangeContext, _ writer: DigestingTransaction<some KeyValueTransaction>)
         throws(ApplyStop) -> Bool
     {
-        guard keepsLastGoodCopy, let actor = context.cause?.actor else { return true }
+        guard rules.checksHolderOnRename, let actor = context.cause?.actor else { return true }
         let lease: LeaseRecord? = try writer.record(KeySchema.lease(id))
         return lease?.holder == actor
     }

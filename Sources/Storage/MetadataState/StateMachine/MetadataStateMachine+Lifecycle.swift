@@ -90,7 +90,7 @@ extension MetadataStateMachine {
             totals.markerCount += 1
         case .upload:
             // A scan stops long before this, unless the uploads have grown since. The next pass finds the rest.
-            guard !defersParts || partCount < Int(Self.partCountMax) else { return }
+            guard !rules.boundsWork || partCount < Int(Self.partCountMax) else { return }
             let id = UploadID(position: item.position)
             let key = KeySchema.upload(bucket.id, item.key.bytes, id)
             guard try writer.read(key, in: KeySchema.uploads, { _ in })?.contribution == item.record else { return }

@@ -70,7 +70,7 @@ extension MetadataStateMachine {
         record.isRenamed = false
         let now = try time(in: bucket, context, writer)
         record.modifiedMilliseconds = min(wanted?.originalMilliseconds ?? now, now)
-        record.backdatingMilliseconds = keepsLastGoodCopy ? now - record.modifiedMilliseconds : 0
+        record.backdatingMilliseconds = rules.keepsWriteTime ? now - record.modifiedMilliseconds : 0
         var lock = wanted?.lock ?? ObjectLock()
         if lock.retention == nil { lock.retention = bucket.controls.defaultRetention?.retention(from: now) }
         let isAsWanted = wanted?.isEncrypted == true && wanted?.originalMilliseconds == nil && wanted?.lock == lock

@@ -2,12 +2,9 @@ import KeyValueStore
 
 /// Part lists, which make the cost of renaming or deleting a version independent of its parts.
 extension MetadataStateMachine {
-    /// Whether the rules of `ClusterVersion.tenants` are in force. It has the same number as `ClusterVersion.lastGoodCopy`.
-    var defersParts: Bool { keepsLastGoodCopy }
-
     /// Whether the entry in progress handles so many more parts itself. If so, they count against its allowance.
     mutating func takeParts(_ count: Int) -> Bool {
-        guard defersParts else { return true }
+        guard rules.boundsWork else { return true }
         guard count <= partAllowance else { return false }
         partAllowance -= count
         return true
@@ -60,7 +57,7 @@ extension MetadataStateMachine {
         switch stored.record {
         case .link(let link): return link
         case .whole(let manifest):
-            guard defersParts else { return nil }
+            guard rules.boundsWork else { return nil }
             if manifest.parts.count <= PartLimits.unlistedCountMax, takeParts(manifest.parts.count) { return nil }
             var descriptions: [UInt8]?
             if version.head.flags.contains(.isExternal) {

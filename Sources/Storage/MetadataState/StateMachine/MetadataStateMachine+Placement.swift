@@ -109,7 +109,7 @@ extension MetadataStateMachine {
         func add(_ parts: [ManifestRecord.Part], of key: [UInt8]) -> Bool {
             let first = key == job.cursor ? job.partNumber : 0
             for part in parts where part.number >= first {
-                if defersParts, bodies.count >= Self.jobPageCountMax {
+                if rules.boundsWork, bodies.count >= Self.jobPageCountMax {
                     (next, partNumber) = (key, part.number)
                     return false
                 }

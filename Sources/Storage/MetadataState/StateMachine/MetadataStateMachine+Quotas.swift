@@ -35,7 +35,7 @@ extension MetadataStateMachine {
 
         quotas.flush(&writer)
         try writer.update(key) { $0 = record }
-        if keepsLastGoodCopy { _ = try countMetadata(CountMetadata(quotaKey: key, epoch: 0, inherited: 0), &writer) }
+        if rules.countsMetadata { _ = try countMetadata(CountMetadata(quotaKey: key, epoch: 0, inherited: 0), &writer) }
         for bucket in buckets {
             changeControls(of: bucket.name, &writer, &effects) {
                 if request.scope == .account { $0.hasAccountQuota = record != nil } else { $0.hasQuota = record != nil }

@@ -45,7 +45,7 @@ extension MetadataStateMachine {
         if bucket.versioning != .unversioned {
             let wanted = ObjectProtection(encryption: record.protection?.encryption)
             try protect(&record, as: wanted, in: bucket, context, writer)
-        } else if hasSafeDefaults {
+        } else if rules.hasSafeDefaults {
             // Clients see the old date, but the lifecycle rules of the new key count from now.
             let now = max(try time(in: bucket, context, writer), record.writtenMilliseconds)
             record.backdatingMilliseconds = now - record.modifiedMilliseconds

@@ -1,7 +1,7 @@
 package import KeyValueStore
 
 extension MetadataStateMachine {
-    /// 0 below `ClusterVersion.coordination`. Take one only after the change can no longer be refused.
+    /// 0 below cluster version 11. Take one only after the change can no longer be refused.
     mutating func nextRevision(_ context: borrowing ChangeContext) -> UInt64 {
         coordination?.nextRevision(at: context.timestamp) ?? 0
     }
@@ -58,7 +58,10 @@ extension MetadataStateMachine {
     package mutating func continueCoordination(
         of old: MetadataStateMachine, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
-        (coordinates, keepsLastGoodCopy) = (old.coordinates, old.keepsLastGoodCopy)
+        // The caller turns the safe defaults on when the state is complete.
+        let hasSafeDefaults = rules.hasSafeDefaults
+        rules = old.rules
+        rules.hasSafeDefaults = hasSafeDefaults
         if let last = old.coordination?.lastRevision {
             var state = coordination ?? CoordinationState()
             state.lastRevision = max(state.lastRevision, last)

@@ -42,14 +42,10 @@ package struct MetadataStateMachine {
     /// A cache for checking `AccessGrounds`, whose records can be large.
     var accessFingerprints: [[UInt8]: UInt64] = [:]
     var feed: FeedState
-    /// Whether quotas count metadata. The first quota at `ClusterVersion.tenants` turns it on for good.
+    /// Whether quotas count metadata. The first quota at cluster version 14 turns it on for good.
     var isMetering: Bool
-    /// Whether the rules of `ClusterVersion.coordination` are in force. A state that has once followed them always does.
-    package var coordinates = false
-    /// Whether the rules of `ClusterVersion.lastGoodCopy` are in force. Only a cluster that is below that version turns them off.
-    package var keepsLastGoodCopy = true
-    /// Whether the rules of `ClusterVersion.safeDefaults` are in force.
-    package var hasSafeDefaults = false
+    /// Those of the version at which the next entry is applied.
+    package var rules = ApplyRules.detached
     /// Whether the state has a `GapsStart`. It then records gaps at every cluster version.
     var recordsGaps: Bool
     var coordination: CoordinationState?
@@ -175,9 +171,9 @@ package struct MetadataStateMachine {
         throws(MetadataStoreFailure) -> EngineError?
     {
         (readByteCount, partAllowance) = (0, PartLimits.entryCountMax)
-        if !recordsGaps, hasSafeDefaults { startGaps(at: operation.timestamp, &writer) }
+        if !recordsGaps, rules.hasSafeDefaults { startGaps(at: operation.timestamp, &writer) }
         do throws(ApplyStop) {
-            if coordinates, case nil = coordination {
+            if rules.startsCoordination, case nil = coordination {
                 coordination = CoordinationState()
                 // A small state needs no further step.
                 _ = try countExternalBodies(&writer)

@@ -26,7 +26,7 @@ extension MetadataStateMachine {
         _ single: BodyID?, _ manifest: ManifestRecord?, from source: BodySource,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> NewContent {
-        if keepsLastGoodCopy || source == .upload {
+        if rules.protectsReadableVersions || source == .upload {
             if try isLost(single, writer) { throw .refused(.lostBody) }
             let parts: [ManifestRecord.Part] = lostMarksStart == nil ? [] : manifest?.parts ?? []
             for part in parts where try isLost(part.record.storedBodyID, writer) {
@@ -78,7 +78,7 @@ extension MetadataStateMachine {
     func canSupersede(
         _ version: StoredVersion, _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> Bool {
-        guard keepsLastGoodCopy else { return true }
+        guard rules.protectsReadableVersions else { return true }
         if version.head.isDeleteMarker { return version.head.etag != Self.tagOfLoss }
         let parts = try manifestToCheck(of: version, writer)?.parts ?? []
         for part in parts where try isLost(part.record.storedBodyID, writer) { return false }

@@ -57,3 +57,11 @@ extension ETagMatch {
         }
     }
 }
+
+extension EntityTag {
+    /// A short tag that stands for this long one. No upload has so many parts. Release 1.0.0 logged it in place of a long tag in
+    /// `If-None-Match` while its cluster was being upgraded.
+    fileprivate var fingerprint: EntityTag {
+        EntityTag(high: high &+ tailHigh, low: low &+ tailLow &+ UInt64(partCount), partCount: .max)
+    }
+}

@@ -8,8 +8,7 @@ import ReplicaCore
 /// right, so that every invariant about states and answers goes on holding while the node is rebuilt.
 extension SimulatedSnapshots {
     func damageStore(_ node: SimulatedNode) throws(InvariantViolation) {
-        guard simulation.faults.canLose(node), let local = node.process?.replica.local, local.version >= .deepVerification
-        else { return }
+        guard simulation.faults.canLose(node), let local = node.process?.replica.local else { return }
         node.hasDamagedStore = true
         try simulation.feed(.checkStores(local.applied), to: node)
     }

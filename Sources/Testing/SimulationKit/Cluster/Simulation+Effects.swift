@@ -121,8 +121,8 @@ extension Simulation {
         case .decision(let decision):
             noteFault("node \(node.number) decides to \(decision.action): \(decision.reason)")
             try sites.checkPause(decision, by: node)
-        case .refusedPeer, .refusedBy, .diskStalled, .diskRecovered, .snapshotSendFailed, .snapshotReceptionFailed,
-            .catchUpAbandoned, .handsOver,
+        case .refusedPeer, .refusedBy, .outdatedPeer, .diskStalled, .diskRecovered, .snapshotSendFailed,
+            .snapshotReceptionFailed, .catchUpAbandoned, .handsOver,
             .snapshotFailed, .storeCheckFailed, .sessionExpired, .bootstrap, .command, .problem:
             break
         }

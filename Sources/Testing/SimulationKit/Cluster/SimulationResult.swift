@@ -57,7 +57,6 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var deferredCount = 0
     /// Nodes that got the newest build, and writes that were not proposed because the cluster version was too low for them.
     package var upgradeCount = 0
-    package var tooNewCount = 0
     package var controlEvents: [ControlEvent: Int] = [:]
     package var coordinationEvents: [CoordinationEvent: Int] = [:]
     package var outsideEvents: [OutsideEvent: Int] = [:]
@@ -83,7 +82,7 @@ package struct SimulationStatistics: Hashable, Sendable {
 
     /// Of a rolling upgrade, likewise.
     package var upgrades: String {
-        upgradeCount > 0 ? "; nodes upgraded \(upgradeCount), writes too new for the cluster \(tooNewCount)" : ""
+        upgradeCount > 0 ? "; nodes upgraded \(upgradeCount)" : ""
     }
 
     /// Of lifecycle rules, object lock and quotas, likewise.
@@ -115,7 +114,7 @@ package struct SimulationStatistics: Hashable, Sendable {
             \.eventCount, \.committedCount, \.leaderCount, \.faultCount, \.restartCount, \.installCount, \.rebuildCount,
             \.acknowledgedCount, \.refusedCount, \.unknownCount, \.readCount, \.comparisonCount, \.undecidedCount,
             \.uploadCount, \.lostUploadCount, \.refusedBodyCount, \.fetchCount, \.abandonCount, \.restoreCount, \.restoredCount,
-            \.refusedRestoreCount, \.replacementCount, \.sharedTurnCount, \.deferredCount, \.upgradeCount, \.tooNewCount,
+            \.refusedRestoreCount, \.replacementCount, \.sharedTurnCount, \.deferredCount, \.upgradeCount,
         ]
         for count in counts { self[keyPath: count] += other[keyPath: count] }
         virtualMicroseconds += other.virtualMicroseconds

@@ -43,14 +43,12 @@ final class SimulatedControls: SimulatedFeature {
 
     /// Nil: the client does something else.
     func drawControlled(on node: SimulatedNode) -> Action? {
-        guard settings.hasControls, clients.workload.isSetUp, knowsControls(node), random.chance(2, in: 3) else { return nil }
+        guard settings.hasControls, clients.workload.isSetUp, random.chance(2, in: 3) else { return nil }
         var workload = ControlsWorkload(oracle, locksRarely: settings.hasRestores, random: random.fork())
         let step = random.chance(1, in: 2) ? lateSteps.last : nil
         let payload = step.map { workload.interfere(with: $0) } ?? workload.draw()
         return .controlled(payload.releasing(at: time(on: node)?.earliest ?? 0))
     }
-
-    private func knowsControls(_ node: SimulatedNode) -> Bool { node.version >= .controls }
 
     /// The restoring node searches a linearizable view, for which the reference state stands in.
     func findsLockConflict(with backup: SimulatedBackup, on node: SimulatedNode) throws(InvariantViolation) -> Bool {
@@ -85,7 +83,7 @@ final class SimulatedControls: SimulatedFeature {
     override func step() throws(InvariantViolation) {
         scheduleLifecycleTurn()
         guard !clients.workload.isStopping || isDraining else { return }
-        for node in nodes where knowsControls(node) && node.pausedUntil <= now {
+        for node in nodes where node.pausedUntil <= now {
             guard let process = node.process,
                 !clients.workload.calls.values.contains(where: { $0.client == Self.workerClient + node.number })
             else { continue }
@@ -124,7 +122,7 @@ final class SimulatedControls: SimulatedFeature {
     private func work(_ node: SimulatedNode, _ process: NodeProcess) throws(MetadataReadError) -> MetadataChange? {
         if let step = lateStep() { return step }
         let reader = node.reader
-        if node.version >= .tenants, random.chance(1, in: 4), let result = try census(on: node) {
+        if random.chance(1, in: 4), let result = try census(on: node) {
             return result.change
         }
         guard let time = time(on: node), let mark = try reader.timeMark() else { return nil }

@@ -25,7 +25,7 @@ struct CoordinatedState {
     var hasUser: [UInt64: Bool] = [:]
     var referenced: Set<UInt64> = []
     var released: [ReleasedBody] = []
-    /// Nil below `ClusterVersion.coordination`.
+    /// Nil below cluster version 11.
     var coordination: CoordinationState?
 
     var guardedToken: UInt64 { objects["\(Self.flatBucket)/\(Self.guardedKey)"]?.etag.low ?? 0 }

@@ -72,19 +72,13 @@ final class SimulatedCoordination: SimulatedFeature {
         _ request: RequestAttempt, _ payload: MetadataOperation.Payload, _ then: @escaping (MetadataReply) throws -> Void
     ) {
         guard !isHealing, request.number < 4, let node = simulation.anyNode() else { return }
-        guard node.version >= .coordination else {
-            if request.number == 0 { clients.propose(payload, on: node) { _ in } }
-            return
-        }
         let token = request.token
         attempts[token] = request.number
         simulation.after(simulation.taskRandom.chance(1, in: 6) ? 0...5 : 50...400) { [self] in
             if attempts[token] != nil { attempt(RequestAttempt(token, number: request.number + 1), payload, then) }
         }
         let user = "user \(token.low % 3)"
-        let charged =
-            node.version < .tenants
-            ? request : RequestAttempt(token, number: request.number, account: CoordinatedState.owner.canonicalID, user: user)
+        let charged = RequestAttempt(token, number: request.number, account: CoordinatedState.owner.canonicalID, user: user)
         serve(charged, payload, on: node) { [self] reply in
             guard attempts[token] == request.number else { return }
             attempts[token] = nil

@@ -15,9 +15,7 @@ final class SimulatedTenants: SimulatedFeature {
         guard !isHealing else { return }
         simulation.after(10...80) { [self] in
             step()
-            guard !isHealing, clients.workload.isSetUp, let node = simulation.anyNode(), node.version >= .tenants else {
-                return
-            }
+            guard !isHealing, clients.workload.isSetUp, let node = simulation.anyNode() else { return }
             if simulation.taskRandom.chance(1, in: 12) { try TenantsOracle.recount(node.reader.reader, tally) }
             guard let change = try drawTenantChange(on: node) else { return }
             if change.opType == .grantUserLease || change.opType == .createBucket {

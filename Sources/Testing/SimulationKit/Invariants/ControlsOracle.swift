@@ -17,7 +17,7 @@ final class ControlsOracle {
     var now: UInt64 = 0
     private(set) var state = ControlledState()
     private(set) var events: [ControlEvent: Int] = [:]
-    /// The timestamps of entries by their index, from `ClusterVersion.lastGoodCopy` on. They say when a version was replaced,
+    /// The timestamps of entries by their index. They say when a version was replaced,
     /// whatever the record of its successor claims.
     private(set) var entryTimes: [UInt64: UInt64] = [:]
     private var index = LogIndex.zero
@@ -46,7 +46,7 @@ final class ControlsOracle {
         guard changes.contains(where: { !Workload.buckets.contains($0.bucket?.name ?? "") }) else { return }
         index = entry.index
         let before = exchange(&state, with: try ControlledState(reference.snapshot))
-        if reference.version >= .lastGoodCopy { entryTimes[index.rawValue] = entry.operation?.timestamp }
+        entryTimes[index.rawValue] = entry.operation?.timestamp
         count(outcome, of: changes[0])
         var expired = LifecycleTotals()
         for old in before.buckets {

@@ -24,6 +24,9 @@ extension InvariantChecker {
             }
             let (count, configuration) = (committed.configurations.count, reference.state.configuration)
             try committed.commit(entry, in: term)
+            if reference.version < .oldestServed, entry.operation != nil {
+                throw InvariantViolation(.membersKnowVersion, "operation \(index) is committed at version \(reference.version)")
+            }
             let (effects, replacement) = try reference.apply(entry, clients: clients)
             if replacement == nil {
                 try controls?.applied(entry, reference)

@@ -99,7 +99,7 @@ extension InvariantChecker {
             let last = (learner.former ?? learner.durable).last
             // A distant one may lack any number of entries, if all of them are recent.
             let isDistant = core.roundTripTicks[step.node] != nil || view.roundTripTicksMax[step.node] != nil
-            if isDistant, reference.version >= .sites, let owed = view.recentCommits.first?.index, last >= owed { continue }
+            if isDistant, let owed = view.recentCommits.first?.index, last >= owed { continue }
             let gap = committed.last - last
             try ensure(
                 .configurationsOverlap, gap <= promotionGapCountMax,

@@ -35,7 +35,7 @@ struct ReferenceFeed {
         if history?.beginning != steps.last?.history?.beginning { byteCount = 0 }
         steps.append((history, changes))
         try ensure(
-            .equalChanges, (history != nil) == (version >= .changeFeed),
+            .equalChanges, (history != nil) == ApplyRules(at: version).keepsChangeFeed,
             "at \(index), in cluster version \(version), there is \(history == nil ? "no" : "a") feed")
         guard history != nil else { return }
         for change in changes {

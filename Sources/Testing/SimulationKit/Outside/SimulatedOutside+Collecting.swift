@@ -13,11 +13,9 @@ extension SimulatedOutside {
         let passed = node.clock.wallMilliseconds(at: now) + (isHealing ? 30 * LifecycleDay.real.milliseconds : 0)
         let applied = simulation.healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
         oracle.appliedByAll = max(oracle.appliedByAll, applied)
-        let isCurrent = node.version >= .lastGoodCopy
         let round = CollectionRound(
             store: store, lineage: state.lineage, keepMilliseconds: keepMilliseconds, passed: passed,
-            appliedByAll: applied.rawValue, token: random.next(), notesClaims: isCurrent,
-            limit: isCurrent ? limit : DeletionLimit())
+            appliedByAll: applied.rawValue, token: random.next(), limit: limit)
         try drive(ReservationExpiry.steps(before: passed - 400), in: store, on: node)
         let lasting = try lastingFault(of: store, on: node)
         let wrong = WrongAnswers(seed: random.next(), lasting: lasting, oracle)
@@ -53,7 +51,7 @@ extension SimulatedOutside {
 
     /// All nodes use the same bucket, so none may take it for a copy, however stale its state is.
     func stamp(_ store: String, on node: SimulatedNode) throws {
-        guard node.version >= .lastGoodCopy, let lineages = node.process?.machine.outside?.lineages else { return }
+        guard let lineages = node.process?.machine.outside?.lineages else { return }
         let oracle = self.oracle
         try drive(StoreStamp.renew(in: store, token: random.next()), in: store, on: node) {
             if $0 == true { oracle.count(.stamped) }

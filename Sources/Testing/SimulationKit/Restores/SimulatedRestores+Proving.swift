@@ -143,7 +143,6 @@ extension SimulatedRestores {
         }
         try giveUpLostBodies(proof)
         if let fork = try StateAmendment.forking(proof.saved.outsideState(), to: proof.lineage, claimed: proof.claimed) {
-            guard proof.node.version >= .lastGoodCopy else { return fail(restore.number) }
             try StateAmendment.apply([fork], to: store)
         }
         try simulation.outside.oracle.accepted(OutsideClaim.name(ofCluster: proof.lineage), of: proof.saved)

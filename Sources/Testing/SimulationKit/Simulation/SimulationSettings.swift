@@ -3,7 +3,7 @@ import MetadataState
 /// All that decides a run: the same settings give the same run, event by event.
 package struct SimulationSettings: Hashable, Sendable {
     package static let eventCountStandard = 20_000
-    private static let oldVersions = Int(ClusterVersion.first.rawValue)...Int(ClusterVersion.newest.rawValue) - 1
+    private static let oldVersions = Int(ClusterVersion.oldestServed.rawValue)...Int(ClusterVersion.newest.rawValue) - 1
 
     package var seed: UInt64
     package var scenario: String
@@ -64,9 +64,7 @@ package struct SimulationSettings: Hashable, Sendable {
         var others = SeededRandom(seed: seed ^ 0x7570_6772_6164_6573)
         hasSharedTurns = others.chance(3, in: 4)
         if others.chance(scenario.upgradePercent, in: 100) {
-            // Most upgrades come from the version before.
-            let versions = Self.oldVersions
-            oldVersion = UInt32(others.chance(1, in: 3) ? versions.upperBound : others.next(in: versions))
+            oldVersion = UInt32(others.next(in: Self.oldVersions))
         }
         // Drawn apart, too.
         var restores = SeededRandom(seed: seed ^ 0x7265_7374_6f72_6573)
@@ -207,7 +205,7 @@ extension SimulationSettings {
             layout = words.count == 1 ? Layout(rawValue: words[0]) : nil
             if layout == nil { return "the layouts are " + Layout.allCases.map(\.rawValue).sorted().joined(separator: ", ") }
         case "upgrade-from":
-            guard let version = number(Self.oldVersions) else { return "a cluster version below the newest" }
+            guard let version = number(Self.oldVersions) else { return "a served cluster version below the newest" }
             oldVersion = UInt32(version)
         default:
             guard let setting = switches[name] else { return "no such setting: \(name)" }

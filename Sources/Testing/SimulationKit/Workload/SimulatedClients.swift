@@ -87,19 +87,13 @@ final class SimulatedClients: SimulationPart {
         guard let payload = action.payload(number: number, body: held?.body) else {
             preconditionFailure("a read is no operation")
         }
-        // As the engine does: what some member's build could not apply is not proposed.
-        let version = node.version
-        guard version >= payload.neededVersion else {
-            simulation.statistics.tooNewCount += 1
-            return clientIsFree(client)
-        }
         var action = action
         if case .put(let object, _, let condition) = action { action = .put(object, value: number, condition: condition) }
         var level = workload.drawLevel()
         if case .putEventually = action, workload.random.chance(1, in: 2) { level = .eventual }
         var operation = MetadataOperation(opID: number, timestamp: node.clock.wallMilliseconds(at: now), payload: payload)
         operation.bodyHolders = held?.holders ?? []
-        if version >= .changeFeed, number % 3 == 0 { operation.cause = ChangeCause(actor: "client \(client)") }
+        if number % 3 == 0 { operation.cause = ChangeCause(actor: "client \(client)") }
         let token = begin(
             Workload.Call(
                 client: client, node: node.reference, action: action, invoked: now,
@@ -137,7 +131,6 @@ final class SimulatedClients: SimulationPart {
         _ payload: MetadataOperation.Payload, _ attempt: RequestAttempt? = nil, on node: SimulatedNode,
         then: @escaping (Result<MetadataReply, EngineError>?) throws -> Void
     ) {
-        guard node.version >= payload.neededVersion else { return simulation.soon(on: node) { try then(nil) } }
         // As the engine does when the reserve is used up.
         guard node.sickness != .fullStore else { return simulation.after(20...50, on: node) { try then(nil) } }
         workload.operationCount += 1
