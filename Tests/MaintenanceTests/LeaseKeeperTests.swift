@@ -18,7 +18,7 @@ private let owner = Owner(canonicalID: "owner-id", displayName: "owner")
 
         init() throws {
             machine = try MetadataStateMachine(loading: store.makeSnapshot())
-            machine.coordinates = true
+            machine.rules = ApplyRules(at: .oldestServed)
             try make([.createBucket(CreateBucket(name: "b", owner: owner, location: ""))])
             try elect()
         }

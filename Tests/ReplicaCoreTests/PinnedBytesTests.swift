@@ -87,7 +87,8 @@ struct PinnedBytesTests {
         try expect(command: .setVoters([NodeID(1), node]), "8/1 2/2 1 4")
         try expect(command: .switchSite("west"), "9/1 4/2 west")
         let request = JoinRequest(
-            tokenHash: hash, incarnation: Incarnation(6), address: [97], site: "west", zone: "b", version: .sites, node: node,
+            tokenHash: hash, incarnation: Incarnation(6), address: [97], site: "west", zone: "b", version: ClusterVersion(13),
+            node: node,
             cluster: ClusterID(5))
         try expect(command: .join(request), "10/1 9/32 6 1/1 a 1/1 4/2 west 1/2 b 13/4 1/1 4 1/1 5")
         try expect(command: .leave(node), "11/1 4")

@@ -76,7 +76,6 @@ struct StoreStampTests {
         }
         changes.append(.noteClaim(try #require(cluster.notes.first), store: "far", exists: true))
         for change in changes {
-            #expect(MetadataOperation.Payload.change(change.change).neededVersion == ClusterVersion(14))
             cluster.apply(change)
             let bytes = cluster.state.lineages.encode()
             #expect(bytes.count == plainCount + 26)

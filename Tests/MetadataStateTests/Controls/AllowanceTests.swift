@@ -100,12 +100,12 @@ import Testing
     @Test("An older quota keeps its bytes until the upgrade, and then has room for what it inherits")
     func upgrade() throws {
         var harness = try ApplyHarness(coordinating: .enabled)
-        harness.keepsLastGoodCopy = false
+        harness.isAtVersion14 = false
         let quota = Quota(byteCountMax: 100)
         try harness.make(SetQuota(.account, Sample.owner.canonicalID, quota: quota).change)
         _ = try harness.commit((1..<300).map { .change(Sample.createBucket("b\($0)")) })
         #expect(try harness.quota() == QuotaRecord(quota: quota))
-        harness.keepsLastGoodCopy = true
+        harness.isAtVersion14 = true
         for _ in 0..<2 { try harness.count() }
         #expect(try harness.quota().metadata.byteCount > Allowance.baseByteCount)
         try harness.make(Sample.put("b", "k"))

@@ -152,18 +152,6 @@ import Testing
             let operation = MetadataOperation(opID: 1, timestamp: 2, change: change)
             let typeAndData = [operation.encoded[1]] + Array(operation.encoded.dropFirst(MetadataOperation.headerByteCount))
             #expect(typeAndData == Self.bytes(fields))
-            #expect(operation.payload.neededVersion == ClusterVersion(14))
-        }
-    }
-
-    @Test("Only these operations need cluster version 10, alone or among others")
-    func neededVersions() {
-        for change in OperationCodecTests.changes {
-            let isControl = Self.changes.contains { $0.change == change }
-            let payloads: [MetadataOperation.Payload] = [
-                .change(change), .batchOps([Sample.put("b", "k"), change]), .transaction([change]),
-            ]
-            for payload in payloads { #expect((payload.neededVersion == .controls) == isControl, "\(change.opType)") }
         }
     }
 }

@@ -8,7 +8,7 @@ import Testing
 
     private func overwritten(isMultipart: Bool = false, isUpgraded: Bool = true) throws -> ApplyHarness {
         var harness = try ApplyHarness(coordinating: .enabled, then: Sample.put("b", "k"))
-        harness.keepsLastGoodCopy = isUpgraded
+        harness.isAtVersion14 = isUpgraded
         var write = Sample.put("k", protection: supplied)
         if isMultipart {
             let upload = try harness.begin("k", supplied)

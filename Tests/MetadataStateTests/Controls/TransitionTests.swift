@@ -64,14 +64,4 @@ import Testing
         try harness.make(request.change)
         #expect(try harness.reader.moves(after: nil, countMax: 9) == [])
     }
-
-    @Test("Only rules and steps with transitions need cluster version 12")
-    func versions() throws {
-        let (moving, expiring) = (LifecycleRule(id: "r", transitions: [cool]), LifecycleRule(id: "r", expirationDays: 1))
-        for (rule, version) in [(moving, ClusterVersion.outsideStores), (expiring, .controls)] {
-            for change in [Sample.rules(rule), try pass(harness(rule, [large]), at: 9_000).change] {
-                #expect(MetadataOperation.Payload.change(change).neededVersion == version)
-            }
-        }
-    }
 }

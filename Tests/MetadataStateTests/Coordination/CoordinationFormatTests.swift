@@ -79,20 +79,12 @@ import Testing
         ),
     ]
 
-    @Test("Only these operations need cluster version 11")
-    func neededVersions() {
-        for change in OperationCodecTests.changes {
-            let isNeeded = MetadataOperation.Payload.transaction([change]).neededVersion == .coordination
-            #expect(isNeeded == Self.changes.contains { $0.change == change }, "\(change.opType)")
-        }
-    }
-
     @Test("Only changes to objects that are made at version 14 are sequenced by their revisions")
     func sequencedChanges() throws {
         var harness = try ApplyHarness()
         harness.coordinates = true
         for (bucket, isUpgraded) in [("old", false), ("new", true)] {
-            harness.keepsLastGoodCopy = isUpgraded
+            harness.isAtVersion14 = isUpgraded
             try harness.make(Sample.createBucket(bucket))
             try harness.make(Sample.put(bucket, "k"))
         }

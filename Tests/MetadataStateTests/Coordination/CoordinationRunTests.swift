@@ -129,7 +129,7 @@ private struct Run {
             for payload in log.dropFirst(Int(machine.appliedIndex)).prefix(1 + random.below(40)) {
                 let index = machine.appliedIndex + 1
                 let bytes = MetadataOperation(opID: index, timestamp: 1_000, payload: payload).encoded
-                machine.coordinates = index >= upgradeIndex
+                machine.rules.startsCoordination = index >= upgradeIndex
                 _ = try machine.apply(MetadataOperation(decoding: bytes.span), at: index, in: transaction, effects: &effects)
             }
             machine.finishBatch(in: transaction)

@@ -80,7 +80,6 @@ import Testing
         func grant(_ holder: String, of user: String) -> GrantLease {
             GrantLease(account: "a", holder: holder, ttlMilliseconds: 1_000, user: user)
         }
-        #expect(MetadataOperation.Payload.change(grant("key", of: "u").change).neededVersion == .tenants)
         let first = try harness.write(grant("key", of: "u"))
         try harness.expectConsistent()
         let transaction = harness.store.makeTransaction()
@@ -98,7 +97,7 @@ import Testing
         arguments: [("h", true, true), ("other", true, false), ("other", false, true)])
     func renaming(actor: String, isUpgraded: Bool, follows: Bool) throws {
         var harness = try ApplyHarness(coordinating: .enabled)
-        harness.keepsLastGoodCopy = isUpgraded
+        harness.isAtVersion14 = isUpgraded
         let lease = try harness.grant()
         try harness.make(Sample.put("old", lease: lease))
         harness.cause = ChangeCause(actor: actor, means: .copy)

@@ -37,7 +37,6 @@ import Testing
                 #expect(error?.code == .preconditionFailed && error?.revision == revision)
             }
             let change = write(WriteConditions(ifRevision: revision), upload)
-            #expect(MetadataOperation.Payload.change(change).neededVersion == .coordination)
             try harness.make(change)
         }
     }

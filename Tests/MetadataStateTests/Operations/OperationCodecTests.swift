@@ -177,9 +177,22 @@ import Testing
         #expect(try MetadataOperation(decoding: operation.encoded) == operation)
     }
 
-    @Test("Older members are never sent a long tag or a store call", arguments: storeCalls)
-    func storeCallVersion(change: MetadataChange) {
-        #expect(MetadataOperation.Payload.change(change).neededVersion == ClusterVersion(14))
+    @Test("Only the source of a bucket that is read through needs a version above the oldest that is served")
+    func neededVersions() {
+        for kind in BucketDocumentKind.allCases {
+            var documents = BucketDocuments()
+            documents[kind] = [1]
+            let changes = [
+                SetBucketDocument(bucket: Sample.bucket, kind: kind, bytes: [1]).change,
+                CreateBucket(name: "b", owner: Sample.owner, location: "", documents: documents).change,
+            ]
+            for change in changes {
+                let all = [Sample.put("b", "k"), change]
+                for payload in [MetadataOperation.Payload.change(change), .batchOps(all), .transaction(all)] {
+                    #expect(payload.neededVersion == (kind == .readThrough ? .safeDefaults : .oldestServed), "\(kind)")
+                }
+            }
+        }
     }
 
     @Test("There is an example of every type here")

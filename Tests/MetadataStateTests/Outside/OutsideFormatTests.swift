@@ -59,9 +59,8 @@ import Testing
             let bytes = operation.encoded
             let decoded = try MetadataOperation(decoding: bytes.span)
             #expect(decoded == operation)
-            #expect(operation.payload.neededVersion == ClusterVersion(12))
         }
         let put = MetadataOperation.Payload.change(Sample.put("b", "k", .stored(StoredBody(id: body.bornOutside, length: 1))))
-        #expect(put.neededVersion == .outsideStores && !put.needsHolders)
+        #expect(!put.needsHolders)
     }
 }

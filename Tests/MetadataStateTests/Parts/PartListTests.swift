@@ -69,13 +69,13 @@ import Testing
     @Test("Older rules defer nothing, and their manifests move into lists later", arguments: [false, true])
     func upgrading(external: Bool) throws {
         var harness = try ApplyHarness(coordinating: .enabled)
-        harness.keepsLastGoodCopy = false
+        harness.isAtVersion14 = false
         try harness.putObject("k", parts: 100, external: external)
         try harness.make(Sample.rename("k", to: "l"))
         #expect(try !harness.contents()[0].contains { $0.starts(with: "part-".utf8) })
         let before = try harness.object("l")
 
-        harness.keepsLastGoodCopy = true
+        harness.isAtVersion14 = true
         try harness.make(Sample.delete("b", "k", harness.ids()[1]))
         let link = try #require(try harness.reader.unlistedManifest(from: KeySchema.firstManifest).request)
         try harness.makeEach([link.change, link.change])
@@ -89,9 +89,9 @@ import Testing
     @Test("A lost part is blamed on the object that has it now, and giving that up leaves no reference")
     func loss() throws {
         var harness = try ApplyHarness(coordinating: .unversioned)
-        harness.keepsLastGoodCopy = false
+        harness.isAtVersion14 = false
         try harness.putObject("k", parts: 600, external: false)
-        harness.keepsLastGoodCopy = true
+        harness.isAtVersion14 = true
         try harness.makeEach([Sample.rename("k", to: "l"), Sample.put("b", "k")])
         let body = try harness.storedBodyIDs()[599]
         #expect(try harness.reader.objectName(needing: body) == nil)
@@ -143,9 +143,9 @@ import Testing
     @Test("A restore does not read an old manifest again for each of its parts", arguments: [false, true])
     func restoring(isLinked: Bool) throws {
         var harness = try ApplyHarness(coordinating: .unversioned)
-        harness.keepsLastGoodCopy = false
+        harness.isAtVersion14 = false
         try harness.putObject("k", parts: 300, external: false)
-        harness.keepsLastGoodCopy = true
+        harness.isAtVersion14 = true
         try harness.putObject("new", parts: 17, external: true)
         let link = try #require(try harness.reader.unlistedManifest(from: KeySchema.firstManifest).request)
         if isLinked { try harness.make(link.change) }

@@ -12,10 +12,10 @@ struct ApplyHarness {
     /// Of the last batch.
     private(set) var effects = ApplyEffects()
     private(set) var index: UInt64 = 0
-    /// Whether the cluster is at `ClusterVersion.coordination`.
+    /// Whether the cluster is at version 11 or later.
     var coordinates = false
-    /// Whether it is at `ClusterVersion.lastGoodCopy`.
-    var keepsLastGoodCopy = true
+    /// False applies the rules of version 13 in place of those of 14.
+    var isAtVersion14 = true
     /// Whether it is at `ClusterVersion.safeDefaults`.
     var hasSafeDefaults = false
     /// Of the operations that follow.
@@ -73,8 +73,9 @@ struct ApplyHarness {
         _ payloads: [MetadataOperation.Payload], timestamp: UInt64, in transaction: InMemoryTransaction
     ) throws -> [MetadataOutcome] {
         effects = ApplyEffects()
-        (machine.coordinates, machine.keepsLastGoodCopy) = (coordinates, keepsLastGoodCopy)
-        machine.hasSafeDefaults = hasSafeDefaults
+        machine.rules = ApplyRules(at: ClusterVersion(isAtVersion14 ? 14 : 13))
+        machine.rules.startsCoordination = coordinates
+        machine.rules.hasSafeDefaults = hasSafeDefaults
         var outcomes: [MetadataOutcome] = []
         for payload in payloads {
             index += 1

@@ -16,7 +16,7 @@ import Testing
     @Test("From version 14 on, the feed tells which settings cannot affect access", arguments: [false, true])
     func feed(isUpgraded: Bool) throws {
         var harness = try ApplyHarness()
-        harness.keepsLastGoodCopy = isUpgraded
+        harness.isAtVersion14 = isUpgraded
         try harness.make(Sample.createBucket("b"))
         let harmless: [MetadataChange] = [
             Self.versioning(Sample.bucket), SetBucketTagging(bucket: Sample.bucket, tags: []).change,

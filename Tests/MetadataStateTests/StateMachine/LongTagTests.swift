@@ -6,13 +6,9 @@ import Testing
     func overtaken(isSameTag: Bool) throws {
         let stored = EntityTag(digest: Array(0..<32))
         let named = isSameTag ? stored : EntityTag(digest: Array(0..<31) + [0])
-        let put = Sample.put("b", "k", Sample.inline("late"), conditions: WriteConditions(ifNoneMatch: [.tag(named)]))
-        let older = MetadataOperation.Payload.change(put).withoutLongMatches
-        #expect(older.neededVersion < ClusterVersion(14))
-        guard case .change(let late) = older else {
-            Issue.record("It is no longer a single change")
-            return
-        }
+        // The fingerprint, as docs/formats/operation.md defines it.
+        let short = EntityTag(high: named.high &+ named.tailHigh, low: named.low &+ named.tailLow, partCount: .max)
+        let late = Sample.put("b", "k", Sample.inline("late"), conditions: WriteConditions(ifNoneMatch: [.tag(short)]))
         var harness = try ApplyHarness()
         try harness.make(Sample.createBucket("b"))
         try harness.make(

@@ -129,7 +129,7 @@ import Testing
     @Test("Below cluster version 14, lost bodies are treated as older members treat them")
     func olderRules() throws {
         var harness = try ApplyHarness(.enabled, then: Sample.put("b", "k"), Self.expireNoncurrent)
-        harness.keepsLastGoodCopy = false
+        harness.isAtVersion14 = false
         try lose("k", isMultipart: false, in: &harness)
         try harness.expire(at: 9_000)
         #expect(try harness.ids().count == 1)

@@ -11,7 +11,7 @@ import Testing
     func random(seed: UInt64) throws {
         var run = try ModelRun(seed: seed)
         for batch in 0..<120 {
-            // A quarter of the runs stay below `ClusterVersion.coordination`, and half of them reach it on the way.
+            // A quarter of the runs stay below cluster version 11, and half of them reach it on the way.
             run.harness.coordinates = batch >= seed % 4 * 40
             run.harness.hasSafeDefaults = batch >= seed % 4 * 50
             try run.playBatch()

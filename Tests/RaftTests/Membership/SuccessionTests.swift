@@ -28,10 +28,9 @@ struct SuccessionTests {
         "A demoted node with the longest log blocks the election unless it reports commits", arguments: [false, true],
         [false, true])
     func demotedNode(reportsCommits: Bool, hasOtherTail: Bool) throws {
-        var lab = try Lab(voters: 4) { $0.usesPreVote = true }
+        var lab = try Lab(voters: 4) { ($0.usesPreVote, $0.reportsCommits) = (true, reportsCommits) }
         try lab.restart(2, stored(terms: hasOtherTail ? [2, 3] : [2], commit: 1), start: 2)
         try lab.restart(4, stored(terms: [2, 2, 4], commit: 2), start: 2)
-        lab.act(4) { $0.reportsCommits = reportsCommits }
         for _ in 0..<200 where lab[2].role != .leader {
             for node in 2...4 { lab.act(node) { $0.tick() } }
             try lab.settle(among: [2, 3, 4])

@@ -28,13 +28,13 @@ struct HolderTests {
                     operation: operation.encoded[...])))
     }
 
-    @Test("keeps the bodies of a transaction too, since version 13", arguments: [ClusterVersion.outsideStores, .sites])
+    @Test("keeps the bodies of a transaction too, since version 13", arguments: [12, 13].map(ClusterVersion.init))
     func transaction(version: ClusterVersion) throws {
         var bench = try ApplyBench()
         try bench.apply(.raiseVersion(version))
         let report = try Self.apply(&bench, .transaction([Self.put()]), sequenceNumber: 10, holders: [3])
         #expect(report.effects.referencedBodies.isEmpty)
-        #expect(report.effects.releasedBodies == (version == .sites ? [] : [Self.body.id]))
+        #expect(report.effects.releasedBodies == (version == ClusterVersion(13) ? [] : [Self.body.id]))
     }
 
     @Test("does not recover a lost body", arguments: [[], [3], [3, 9], [1, 3]] as [[UInt64]])
@@ -49,7 +49,7 @@ struct HolderTests {
 
     @Test("is refused, and the body stays, so that it can be named again; by the first rules it is released")
     func refused() throws {
-        for version in [ClusterVersion.first, .offersAgain] {
+        for version in [ClusterVersion.first, ClusterVersion(2)] {
             var bench = try ApplyBench()
             if version > .first { try bench.apply(.raiseVersion(version)) }
             let report = try Self.apply(&bench, sequenceNumber: 10, holders: [3])

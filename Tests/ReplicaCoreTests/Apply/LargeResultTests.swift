@@ -16,7 +16,7 @@ struct LargeResultTests {
         ).change)
 
     private func makeBench() throws -> RestoreBench {
-        var bench = try RestoreBench(version: .coordination)
+        var bench = try RestoreBench(version: ClusterVersion(11))
         try bench.operation(3, TestOperations.put("key", 1, byteCount: 100_000))
         return bench
     }

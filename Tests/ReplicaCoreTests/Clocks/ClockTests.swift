@@ -114,16 +114,6 @@ struct ClockTests {
         let now = UInt64(world.trueTime)
         #expect(leader.replica?.local.majorityClock?.range(at: world.cluster.now) == now...now)
     }
-
-    @Test("Before the cluster's version allows it, nothing is asked and nothing corrected")
-    func olderVersion() throws {
-        let world = try ClockedCluster(3, version: .freeSpace)
-        world.cluster.recordsSent = true
-        world.errors[try world.leader.node] = Self.day
-        world.run(milliseconds: 500)
-        #expect(try world.errorOfPut(on: world.leader) == Self.day)
-        #expect(!world.cluster.sent.contains { if case .clockRequest = $0.message { true } else { false } })
-    }
 }
 
 /// A cluster whose nodes are told what their wall clocks say.
@@ -132,11 +122,11 @@ private final class ClockedCluster {
     /// By how many milliseconds the clocks of these nodes are ahead.
     var errors: [NodeID: Int64] = [:]
 
-    init(_ count: Int, version: ClusterVersion = .newest) throws {
+    init(_ count: Int) throws {
         var settings = TestCluster.settings
-        settings.version = version
+        settings.version = .newest
         cluster = try TestCluster.ready(count, settings: settings)
-        try cluster.run { [cluster] in cluster.nodes.allSatisfy { $0.replica?.local.version == version } }
+        try cluster.run { [cluster] in cluster.nodes.allSatisfy { $0.replica?.local.version == .newest } }
         run(milliseconds: 500)
         // Their sessions are open from here on.
         for node in cluster.nodes { _ = try errorOfPut(on: node) }

@@ -40,7 +40,7 @@ final class TestCluster {
         settings.membership.stepMilliseconds = 2000
         settings.membership.catchUpMilliseconds = 5000
         // Else the first thing that a leader does is to raise the rules.
-        settings.version = .first
+        settings.version = .oldestServed
         return settings
     }
 

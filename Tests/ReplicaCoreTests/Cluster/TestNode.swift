@@ -13,6 +13,8 @@ final class TestNode {
     let identity: NodeIdentity
     let configured: [ConfiguredNode]
     var settings: ReplicaSettings
+    /// A real cluster begins at `.first`. Most tests skip the entry that raises it.
+    var foundingVersion = ClusterVersion.oldestServed
     private(set) var start: UInt64 = 0
 
     // The disk.
@@ -91,9 +93,11 @@ final class TestNode {
         pipeline = LogPipeline(applied: machine.appliedIndex)
         // What was applied and lost is applied again.
         effective.removeAll { $0.index > machine.appliedIndex }
+        var state = machine.state
+        if state.genesis == nil { state.version = foundingVersion }
         replica = try Replica(
             ReplicaStart(
-                identity: identity, start: start, stored: log.stored, state: machine.state,
+                identity: identity, start: start, stored: log.stored, state: state,
                 snapshot: snapshots.last?.description, configured: configured, joined: joined,
                 seed: identity.node.rawValue &* 7919 &+ start, hasMetCluster: notes.contains(.bootstrap(.clusterExists))),
             settings: settings)
@@ -282,7 +286,7 @@ final class TestNode {
     private func found(_ genesis: Genesis) {
         do {
             let transaction = store.makeTransaction()
-            machine?.found(genesis, in: transaction)
+            machine?.found(genesis, version: foundingVersion, in: transaction)
             try store.commit(transaction, durability: .synced)
         } catch { Issue.record("founding failed: \(error)") }
         pipeline.finished()

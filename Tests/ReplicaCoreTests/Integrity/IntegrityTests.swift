@@ -182,23 +182,6 @@ struct IntegrityTests {
         try cluster.putAndWait("without one", 1, on: try cluster.awaitLeader())
     }
 
-    @Test("In a cluster of an older version a damaged member serves nothing, and sends no message that others would not know")
-    func olderCluster() throws {
-        let cluster = try TestCluster.filled(3) { $0.version = .freeSpace }
-        let damaged = cluster.followers[0]
-        cluster.recordsSent = true
-        try damaged.loseRecord()
-        try restart(damaged, cluster)
-        cluster.run(milliseconds: 1000)
-        #expect(damaged.health.isWithheld)
-        #expect(!cluster.sent.contains { if case .store = $0.message { true } else { false } })
-        for node in cluster.nodes {
-            node.settings.version = .newest
-            try restart(node, cluster)
-        }
-        try expectRepaired(cluster)
-    }
-
     @Test("A check that cannot read the store is no verdict, and is repeated")
     func failed() throws {
         let cluster = try TestCluster.filled(3)

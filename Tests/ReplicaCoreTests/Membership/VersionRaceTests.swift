@@ -14,14 +14,14 @@ struct VersionRaceTests {
         }
     }
 
-    /// The members know version 2, which the leader has not heard yet. It begins to add a node that knows version 1, and its applier
+    /// The members know version 15, which the leader has not heard yet. It begins to add a node that knows version 14, and its applier
     /// falls behind.
     private func begin() throws -> (cluster: TestCluster, leader: TestNode, token: RequestToken) {
-        let cluster = try TestCluster(3, settings: VersionTests.settings(2))
+        let cluster = try TestCluster(3, settings: VersionTests.settings(15))
         loseStatuses(cluster) { _ in true }
         let leader = try cluster.awaitLeader()
         try cluster.settle()
-        try cluster.add(MembershipTests.newcomer(Self.newcomer.rawValue, settings: VersionTests.settings(1)))
+        try cluster.add(MembershipTests.newcomer(Self.newcomer.rawValue, settings: VersionTests.settings(14)))
         leader.holdsApply = true
         return (cluster, leader, cluster.command(.add(Self.newcomer, address: []), on: leader))
     }
@@ -42,8 +42,8 @@ struct VersionRaceTests {
     func raiseFirst() throws {
         let (cluster, leader, token) = try begin()
         loseStatuses(cluster) { $0 == Self.newcomer }
-        #expect(try finish(cluster, leader, token) == .refused(.unsupportedVersion(Self.newcomer, .first)))
-        #expect(leader.replica?.local.version == ClusterVersion(2))
+        #expect(try finish(cluster, leader, token) == .refused(.unsupportedVersion(Self.newcomer, .oldestServed)))
+        #expect(leader.replica?.local.version == ClusterVersion(15))
     }
 
     @Test("If the node is proposed first, the version stays")
@@ -51,6 +51,6 @@ struct VersionRaceTests {
         let (cluster, leader, token) = try begin()
         loseStatuses(cluster) { $0 != Self.newcomer }
         #expect(try finish(cluster, leader, token) == .done)
-        #expect(leader.replica?.local.version == .first)
+        #expect(leader.replica?.local.version == .oldestServed)
     }
 }

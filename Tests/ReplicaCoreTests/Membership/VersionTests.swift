@@ -23,41 +23,41 @@ struct VersionTests {
 
     @Test("An entry raises them once every member knows the new ones, and not before")
     func raised() throws {
-        let cluster = try TestCluster.ready(3, settings: Self.settings(1))
-        for id: UInt64 in [1, 2] { try upgrade(cluster, id, to: 2) }
+        let cluster = try TestCluster.ready(3, settings: Self.settings(14))
+        for id: UInt64 in [1, 2] { try upgrade(cluster, id, to: 15) }
         cluster.run(milliseconds: 5000)
-        #expect(cluster.nodes.allSatisfy { $0.replica?.local.version == .first })
-        try upgrade(cluster, 3, to: 2)
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(2) } }
+        #expect(cluster.nodes.allSatisfy { $0.replica?.local.version == .oldestServed })
+        try upgrade(cluster, 3, to: 15)
+        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(15) } }
         try cluster.expectSound()
     }
 
     @Test("A build that does not know the rules stops its apply loudly instead of making another state of them")
     func downgraded() throws {
-        let cluster = try TestCluster.ready(3, settings: Self.settings(2))
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(2) } }
+        let cluster = try TestCluster.ready(3, settings: Self.settings(15))
+        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(15) } }
         // A build that knows less, on a disk that has not applied the entry: it is lost with what was not flushed.
         let node = try #require(cluster.followers.first)
         node.crash(losingUnflushed: true)
-        node.settings = Self.settings(1)
+        node.settings = Self.settings(14)
         try node.begin(at: cluster.now)
         try cluster.run { node.stopReason != nil }
         guard case .outdated(let detail)? = node.stopReason else {
             Issue.record("\(String(describing: node.stopReason))")
             return
         }
-        #expect(detail.contains("version 2"))
+        #expect(detail.contains("version 15"))
     }
 
     @Test("A node whose build does not know the rules is not added")
     func notAdded() throws {
-        let cluster = try TestCluster.ready(3, settings: Self.settings(2))
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(2) } }
-        try cluster.add(MembershipTests.newcomer(4, settings: Self.settings(1)))
+        let cluster = try TestCluster.ready(3, settings: Self.settings(15))
+        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(15) } }
+        try cluster.add(MembershipTests.newcomer(4, settings: Self.settings(14)))
         let token = cluster.command(.add(NodeID(4), address: []), on: try #require(cluster.leader))
         try cluster.run { MembershipTests.outcome(cluster, token) != nil }
         #expect(
-            MembershipTests.outcome(cluster, token) == .refused(.unsupportedVersion(NodeID(4), ClusterVersion(1))))
+            MembershipTests.outcome(cluster, token) == .refused(.unsupportedVersion(NodeID(4), .oldestServed)))
     }
 
     @Test("An entry that this build does not know stops apply with the place and the reason")

@@ -76,7 +76,7 @@ struct PeerMessageTests {
             .status(NodeStatus(version: ClusterVersion(2), applied: LogIndex(8), isEmpty: true)), .freeSpace(1 << 40),
             .status(
                 NodeStatus(
-                    version: .sites, applied: LogIndex(8), isEmpty: false,
+                    version: ClusterVersion(13), applied: LogIndex(8), isEmpty: false,
                     bodies: BodyReport(missingCount: 1, missingByteCount: 2, index: LogIndex(8), heldIndex: LogIndex(7)))),
             .health(
                 HealthReport(

@@ -5,9 +5,9 @@ import Testing
 
 @Suite("A node whose applier has stalled")
 struct ApplyStallTests {
-    private func ready(_ count: Int = 3, version: ClusterVersion = .newest) throws -> (TestCluster, TestNode) {
+    private func ready(_ count: Int = 3) throws -> (TestCluster, TestNode) {
         var settings = TestCluster.settings
-        settings.version = version
+        settings.version = .newest
         settings.applyStallMilliseconds = 600
         settings.lagMillisecondsMax = 400
         settings.backlogByteCountMax = 2000
@@ -51,9 +51,9 @@ struct ApplyStallTests {
         #expect(watch.isStalled == (appliedLater == 1))
     }
 
-    @Test("A leader hands over once, and refuses requests until it applies again", arguments: [false, true])
-    func handOver(isOld: Bool) throws {
-        let (cluster, old) = try ready(version: isOld ? .first : .newest)
+    @Test("A leader hands over once, and refuses requests until it applies again")
+    func handOver() throws {
+        let (cluster, old) = try ready()
         old.holdsApply = true
         let write = try cluster.put("a", 1, on: old)
         cluster.tick()
@@ -64,7 +64,7 @@ struct ApplyStallTests {
         #expect(next.node != old.node)
         #expect(old.outcomes[write] == .unknown(.timedOut))
         #expect(old.reads[read] == .failed(.cutOff))
-        #expect(local.isApplyStalled(on: old.node) == !isOld)
+        #expect(local.isApplyStalled(on: old.node))
 
         let late = try cluster.put("b", 1, on: old)
         _ = cluster.command(.transferLeadership(to: old.node), on: next)
@@ -111,9 +111,9 @@ struct ApplyStallTests {
         try cluster.run { try node.value("a") == 60 }
     }
 
-    @Test("It leads for a moment if no other survivor has the whole log", arguments: [false, true])
-    func onlyCandidate(isOld: Bool) throws {
-        let (cluster, leader) = try ready(version: isOld ? .first : .newest)
+    @Test("It leads for a moment if no other survivor has the whole log")
+    func onlyCandidate() throws {
+        let (cluster, leader) = try ready()
         let (stalled, other) = (cluster.followers[0], cluster.followers[1])
         stalled.holdsApply = true
         try cluster.putAndWait("a", 1, on: leader)

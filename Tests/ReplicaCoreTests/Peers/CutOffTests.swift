@@ -5,9 +5,9 @@ import Testing
 
 @Suite("A node that is cut off from the quorum")
 struct CutOffTests {
-    private func ready(_ count: Int = 3, version: ClusterVersion = .newest) throws -> (TestCluster, TestNode, TestNode) {
+    private func ready(_ count: Int = 3) throws -> (TestCluster, TestNode, TestNode) {
         var settings = TestCluster.settings
-        settings.version = version
+        settings.version = .newest
         settings.quorumSilenceMilliseconds = 500
         let cluster = try TestCluster.ready(count, settings: settings)
         for node in cluster.nodes { node.handle(.wallClock(milliseconds: 1_000_000), at: cluster.now) }
@@ -21,9 +21,9 @@ struct CutOffTests {
 
     private func time(_ milliseconds: Int) -> ClockReading { ClockReading.zero.adding(milliseconds: UInt64(milliseconds)) }
 
-    @Test("It refuses what it has not sent, and doubts the rest", arguments: [false, true], [false, true])
-    func refusal(leads: Bool, isOld: Bool) throws {
-        let (cluster, leader, follower) = try ready(version: isOld ? .first : .newest)
+    @Test("It refuses what it has not sent, and doubts the rest", arguments: [false, true])
+    func refusal(leads: Bool) throws {
+        let (cluster, leader, follower) = try ready()
         let node = leads ? leader : follower
         cluster.isolated = [node.node]
         let (sent, read) = (try cluster.put("sent", 1, on: node), cluster.read(.linearizable, on: node))
@@ -115,13 +115,13 @@ struct CutOffTests {
         }
     }
 
-    @Test("Endpoints are announced only when all members understand them", arguments: [false, true])
-    func endpoints(isOld: Bool) throws {
-        let (cluster, leader, follower) = try ready(version: isOld ? .sites : .newest)
+    @Test("Endpoints are announced to the other members")
+    func endpoints() throws {
+        let (cluster, leader, follower) = try ready()
         let endpoint = ClientEndpoint(address: Array("node:9200".utf8), usesTLS: true)
         follower.handle(.observed(.ownEndpoint(endpoint)), at: cluster.now)
         cluster.run(milliseconds: 250)
         let known = leader.replica?.local.endpoint(of: follower.node)
-        #expect(known == (isOld ? nil : endpoint))
+        #expect(known == endpoint)
     }
 }

@@ -6,11 +6,8 @@ import Testing
 extension TestCluster {
     /// Three nodes that exchange reports of their health.
     static func reporting() throws -> TestCluster {
-        var settings = TestCluster.settings
-        settings.version = .healthReports
-        let cluster = try TestCluster.ready(3, settings: settings)
+        let cluster = try TestCluster.ready(3)
         for node in cluster.nodes { cluster.tellAddress(node) }
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == .healthReports } }
         cluster.run(milliseconds: 1000)
         return cluster
     }
@@ -66,17 +63,6 @@ struct HealthTests {
         for isOver in [false, true] {
             #expect(leader.notes.count { $0 == .problem(member.node, .notReached, isOver: isOver) } == 1)
         }
-    }
-
-    @Test("Before the cluster version of the reports none is sent, and the leader still knows whom it does not reach")
-    func earlierVersion() throws {
-        let cluster = try TestCluster.ready(3)
-        let (leader, member) = (try #require(cluster.leader), try #require(cluster.followers.first))
-        cluster.recordsSent = true
-        cluster.loses = { $0.to == member.node }
-        cluster.run(milliseconds: 2000)
-        #expect(leader.replica?.local.problems(of: member.node, at: cluster.now) == [.notReached])
-        #expect(!cluster.sent.contains { if case .health = $0.message { true } else { false } })
     }
 
     @Test("A missing master key is known to all at once, and so is its return")

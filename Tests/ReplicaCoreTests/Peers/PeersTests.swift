@@ -82,6 +82,8 @@ struct PeersTests {
         let expected = others.map { "\($0.node): \(old.node) unreachable" }
         #expect(troubles(cluster).filter { $0.hasSuffix("unreachable") } == expected)
         let leader = try cluster.awaitLeader()
+        // Each reports at its next tick that it has a leader again.
+        cluster.tick()
         #expect(troubles(cluster) == expected)
         // What it lacks is what was written since, and not the whole log.
         for _ in 0..<50 { try cluster.putAndWait("k", 2, on: leader) }
@@ -96,13 +98,15 @@ struct PeersTests {
 
     @Test("Who lacks much is lagging, on the leader and on the others")
     func lagging() throws {
-        let cluster = try TestCluster.ready(3)
+        var settings = TestCluster.settings
+        settings.lagMillisecondsMax = 50
+        let cluster = try TestCluster.ready(3, settings: settings)
         let leader = try #require(cluster.leader)
         let slow = try #require(cluster.followers.first)
         let third = try #require(cluster.followers.last)
         slow.holdsLog = true
         for number in 0..<1200 { try cluster.putAndWait("k\(number % 10)", 1, on: leader) }
-        cluster.run(milliseconds: 300)
+        cluster.run(milliseconds: 500)
         for node in [leader, third] {
             guard case .lagging(let behind)? = node.replica?.local.status(of: slow.node, at: cluster.now) else {
                 Issue.record("\(String(describing: node.replica?.local.status(of: slow.node, at: cluster.now)))")

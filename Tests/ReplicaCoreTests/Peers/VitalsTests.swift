@@ -5,15 +5,8 @@ import Testing
 
 @Suite("Lag in time, round trips, vitals and slow nodes")
 struct VitalsTests {
-    private static var settings: ReplicaSettings {
-        var settings = TestCluster.settings
-        settings.version = .sites
-        return settings
-    }
-
     private func ready() throws -> (cluster: TestCluster, leader: TestNode, follower: TestNode) {
-        let cluster = try TestCluster.ready(3, settings: Self.settings)
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == .sites } }
+        let cluster = try TestCluster.ready(3)
         cluster.run(milliseconds: 500)
         return (cluster, try #require(cluster.leader), try #require(cluster.followers.first))
     }
@@ -116,17 +109,14 @@ struct VitalsTests {
         for node in cluster.nodes { #expect(try local(node).slowMilliseconds(of: leader.node) == nil) }
     }
 
-    @Test("A cluster of an older version sends none of the new messages", arguments: [false, true])
-    func olderVersion(isOld: Bool) throws {
-        var settings = Self.settings
-        if isOld { settings.version = ClusterVersion(ClusterVersion.sites.rawValue - 1) }
-        let cluster = try TestCluster.ready(3, settings: settings)
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == settings.version } }
+    @Test("Members report their vitals, and tell a candidate what is committed")
+    func election() throws {
+        let cluster = try TestCluster.ready(3)
         cluster.recordsSent = true
         cluster.leader?.crash()
         try cluster.awaitLeader()
         let kinds = Set(cluster.sent.map { $0.encoded()[PeerEnvelope.headerByteCount] })
-        for kind in [PeerMessage.Kind.vitals, .committed] { #expect(kinds.contains(kind.rawValue) != isOld) }
+        for kind in [PeerMessage.Kind.vitals, .committed] { #expect(kinds.contains(kind.rawValue)) }
     }
 
     @Test("A member that was away while the leader joined is introduced to it")
@@ -134,7 +124,7 @@ struct VitalsTests {
         let (cluster, first, away) = try ready()
         away.crash()
         let new = try cluster.add(
-            TestNode(NodeID(4), incarnation: 104, configured: TestCluster.configured(3), settings: Self.settings))
+            TestNode(NodeID(4), incarnation: 104, configured: TestCluster.configured(3), settings: TestCluster.settings))
         let token = cluster.command(.add(new.node, address: Array("node-4".utf8)), on: first)
         try cluster.run { first.commands[token] == .done }
         try cluster.settle()

@@ -25,7 +25,7 @@ struct EpochNumberTests {
         return made
     }
 
-    private func promoted(_ epoch: Epoch, at version: ClusterVersion = .epochs) throws -> ApplyBench {
+    private func promoted(_ epoch: Epoch, at version: ClusterVersion = .oldestServed) throws -> ApplyBench {
         var bench = try ApplyBench()
         try bench.apply(.raiseVersion(version))
         try bench.operation(3, sequenceNumber: 50, mark: 1, TestOperations.put("key", 1))
@@ -79,7 +79,7 @@ struct EpochNumberTests {
 
     @Test("Below version 14, the epoch leaves no trace in the state")
     func olderCluster() throws {
-        let (with, without) = try (promoted(Self.first, at: .sites), promoted(.zero, at: .sites))
+        let (with, without) = try (promoted(Self.first, at: ClusterVersion(13)), promoted(.zero, at: ClusterVersion(13)))
         #expect(with.index == without.index && with.machine.topology == without.machine.topology)
         #expect(with.machine.topology.encode().first == 1)
         #expect(try lastRevision(with.store) == lastRevision(without.store))
@@ -116,17 +116,5 @@ struct EpochNumberTests {
         try cluster.change(.raiseEpoch(Self.first))
         try cluster.run { zip(writers, writes).allSatisfy { $0.outcomes[$1] != nil } }
         #expect(try lastRevision(follower.store) > Self.first.revision)
-    }
-
-    @Test("A cluster below version 14 takes no epoch, and does not wait for one")
-    func notUpgraded() throws {
-        var settings = TestCluster.settings(inSite: "east")
-        settings.version = .sites
-        let cluster = try TestCluster.ready(3, settings: settings)
-        try cluster.run { cluster.leadersTopology.profiles.count == 3 }
-        try cluster.expectRefusal(of: .changeTopology(.raiseEpoch(Self.first)), .notUpgraded, "version 14")
-        let leader = try cluster.awaitLeader()
-        leader.handle(.decided(Self.first), at: cluster.now)
-        try cluster.putAndWait("key", 1, on: leader)
     }
 }

@@ -26,7 +26,7 @@ struct RestoreBench {
     static let file = StoredBody(id: BodyID(origin: 3, sequence: 4), length: 1000)
 
     /// With the tests' bucket, and sessions of all nodes.
-    init(version: ClusterVersion = .restores) throws {
+    init(version: ClusterVersion = ClusterVersion(2)) throws {
         store = InMemoryStore(families: KeySchema.families)
         machine = try ReplicatedStateMachine(loading: store.makeSnapshot())
         let transaction = store.makeTransaction()

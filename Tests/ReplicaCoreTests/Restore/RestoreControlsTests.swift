@@ -30,7 +30,7 @@ private func setting(_ setting: SetObjectLock.Setting) -> MetadataChange {
 extension RestoreBench {
     /// With object lock in the tests' bucket.
     fileprivate init(after changes: MetadataChange...) throws {
-        try self.init(version: .controls)
+        try self.init(version: ClusterVersion(10))
         try make(.setBucketLock(SetBucketLock(bucket: bucket)))
         for change in changes { try make(change) }
     }
@@ -89,7 +89,7 @@ struct RestoreControlsTests {
     func access() throws {
         let revocation = ChangeAccess(expected: nil, changes: [AccessChange(key: "key/A", value: [1])])
         let cases: [(MetadataChange, ClusterVersion, EngineError.Code?)] = [
-            (.changeAccess(revocation), .safeDefaults, .accessChanged), (.changeAccess(revocation), .tenants, nil),
+            (.changeAccess(revocation), .safeDefaults, .accessChanged), (.changeAccess(revocation), .oldestServed, nil),
             (.setBucketDocument(SetBucketDocument(bucket: bucket, kind: .policy, bytes: [1])), .safeDefaults, .accessChanged),
             (.setBucketDocument(SetBucketDocument(bucket: bucket, kind: .cors, bytes: [1])), .safeDefaults, nil),
         ]
@@ -169,7 +169,7 @@ struct RestoreControlsTests {
         func backup(_ index: UInt64, at time: UInt64) -> LastBackup {
             LastBackup(id: "\(index)", createdMilliseconds: time, index: index, byteCount: 1, isDifferential: false)
         }
-        var bench = try RestoreBench(version: .lastBackup)
+        var bench = try RestoreBench(version: .oldestServed)
         try bench.make(.noteBackup(NoteBackup(backup(1, at: 9_000))))
         let file = try bench.backup()
         try bench.make(.noteBackup(NoteBackup(backup(3, at: 5_000))))

@@ -35,11 +35,11 @@ extension RestoreBench {
 struct RestoreCoordinationTests {
     @Test(
         "Revisions do not repeat, and a later one is refused with the current one",
-        arguments: [ClusterVersion.controls, .coordination])
+        arguments: [ClusterVersion(10), ClusterVersion(11)])
     func revisions(version: ClusterVersion) throws {
         var bench = try RestoreBench(version: version)
         let saved = try bench.write(put())
-        #expect((saved.revision == 0) == (version == .controls))
+        #expect((saved.revision == 0) == (version == ClusterVersion(10)))
         let backup = try bench.backup()
         try bench.apply(.raiseVersion(.coordination))
         let read = try #require(try bench.write(ReadObject(bucket: bucket, key: key, withBody: true)))
@@ -60,7 +60,7 @@ struct RestoreCoordinationTests {
 
     @Test("The snapshot's leases come back with their whole time to live, and need a new keeper")
     func leases() throws {
-        var bench = try RestoreBench(version: .coordination)
+        var bench = try RestoreBench(version: ClusterVersion(11))
         let (saved, epoch) = try (bench.write(grant), bench.write(ClaimLeases()))
         try bench.write(KeepLeases(epoch: epoch, elapsedMilliseconds: 4_000, confirmed: [], expired: []))
         let backup = try bench.backup()

@@ -77,7 +77,7 @@ struct RestoreTests {
         let replacedAt = bench.index
         for _ in 0..<2 {
             #expect(try bench.versionCount() == 1)
-            #expect(bench.machine.state.version == .restores && bench.machine.restore.preparation == nil)
+            #expect(bench.machine.state.version == ClusterVersion(2) && bench.machine.restore.preparation == nil)
             #expect(bench.machine.restore.unsettled.map(\.index) == [replacedAt])
             #expect(bench.machine.restore.unsettled.map(\.file) == [backup.file])
             #expect(try StateChecker.check(bench.store.makeSnapshot()).isConsistent)
@@ -131,11 +131,8 @@ struct RestoreTests {
 
     @Test("A disk that was away when a restore was settled, and has its entry, is not added again")
     func outdatedDisk() throws {
-        var settings = TestCluster.settings
-        settings.version = .restores
-        let cluster = try TestCluster.ready(4, settings: settings)
+        let cluster = try TestCluster.ready(4)
         let leader = try #require(cluster.leader)
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == .restores } }
         try cluster.putAndWait("old", 1, on: leader)
         let backup = try TestBackup(1, of: leader.store, try #require(leader.machine))
         let away = try #require(cluster.followers.first)
@@ -166,11 +163,8 @@ struct RestoreTests {
     ///
     /// - Returns: whether the restore was settled while a member lacked it.
     static func settledWithoutOne() throws -> Bool {
-        var settings = TestCluster.settings
-        settings.version = .restores
-        let cluster = try TestCluster.ready(3, settings: settings)
+        let cluster = try TestCluster.ready(3)
         let leader = try #require(cluster.leader)
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == .restores } }
         try cluster.putAndWait("old", 1, on: leader)
         let backup = try TestBackup(1, of: leader.store, try #require(leader.machine))
         try cluster.putAndWait("new", 2, on: leader)

@@ -1,14 +1,11 @@
-import MetadataState
 import ReplicaCore
 import Testing
 
 @Suite("A snapshot from a distant leader")
 struct ChunkWindowTests {
     /// Delivers the chunks every 80 ms, as `network` returns them. - Returns: the most that were under way at once.
-    private func transfer(_ version: ClusterVersion, network: ([PeerEnvelope]) -> [PeerEnvelope] = { $0 }) throws -> Int {
-        var settings = SnapshotTests.settings
-        settings.version = version
-        let (cluster, late) = try SnapshotTests.withLateNode(settings)
+    private func transfer(network: ([PeerEnvelope]) -> [PeerEnvelope] = { $0 }) throws -> Int {
+        let (cluster, late) = try SnapshotTests.withLateNode()
         var held: [PeerEnvelope] = []
         cluster.loses = { envelope in
             guard case .snapshotChunk = envelope.message else { return false }
@@ -30,15 +27,14 @@ struct ChunkWindowTests {
         return most
     }
 
-    @Test("Many chunks are asked for at once, but only one from an older build")
+    @Test("Many chunks are asked for at once")
     func window() throws {
-        #expect(try transfer(.sites) == ChunkWindow.countMax)
-        #expect(try transfer(.first) == 1)
+        #expect(try transfer() == ChunkWindow.countMax)
     }
 
     @Test("Chunks that are reordered, repeated or lost still make the snapshot")
     func disorder() throws {
-        let most = try transfer(.sites) { chunks in
+        let most = try transfer { chunks in
             let kept = chunks.enumerated().filter { $0.offset != 3 }.map(\.element)
             return Array(kept.reversed()) + kept
         }

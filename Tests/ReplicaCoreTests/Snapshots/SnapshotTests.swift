@@ -430,14 +430,14 @@ struct SnapshotTests {
 
     @Test("A snapshot of rules that this build does not know is refused")
     func unknownVersion() throws {
-        let cluster = try TestCluster.ready(3, settings: VersionTests.settings(2))
-        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(2) } }
+        let cluster = try TestCluster.ready(3, settings: VersionTests.settings(15))
+        try cluster.run { cluster.nodes.allSatisfy { $0.replica?.local.version == ClusterVersion(15) } }
         let leader = try #require(cluster.leader)
         let node = try #require(cluster.followers.first)
         let core = try #require(leader.replica?.local.core)
         let mark = SnapshotMark(index: core.lastIndex + 10, term: core.term, configuration: core.configuration)
         let offer = SnapshotOffer(
-            term: core.term, mark: mark, fingerprint: 1, byteCount: 100, chunkByteCount: 10, version: ClusterVersion(3))
+            term: core.term, mark: mark, fingerprint: 1, byteCount: 100, chunkByteCount: 10, version: ClusterVersion(16))
         cluster.recordsSent = true
         cluster.deliver(
             PeerEnvelope(

@@ -38,7 +38,7 @@ struct JoinTests {
         try expect(.denied, "for site east") { $0.site = "west" }
         try expect(.invalid, "letters") { $0.zone = "a b" }
         try expect(.invalid, "incarnation") { $0.incarnation = Incarnation(0) }
-        try expect(.conflict, "too old") { $0.version = .outsideStores }
+        try expect(.conflict, "too old") { $0.version = .oldestServed }
         try expect(.conflict, "node 2 is already running") { $0.address = Array("node-2".utf8) }
         try expect(.conflict, "not promoted") { $0.node = NodeID(9) }
         try expect(.denied, "member token") { ($0.node, $0.tokenHash) = (NodeID(9), TestCluster.tokenHash(1)) }
@@ -218,15 +218,5 @@ struct JoinTests {
         cluster.isolated = []
         try cluster.run { cluster.leadersConfiguration.members.count == 3 }
         try cluster.expectSound()
-    }
-
-    @Test("A cluster of an older version refuses the new commands without sending them")
-    func olderCluster() throws {
-        let cluster = try TestCluster.ready(3)
-        cluster.recordsSent = true
-        try cluster.expectRefusal(of: .switchSite("west"), .notUpgraded, "upgrade")
-        for envelope in cluster.sent {
-            if case .command = envelope.message { Issue.record("the command was forwarded") }
-        }
     }
 }

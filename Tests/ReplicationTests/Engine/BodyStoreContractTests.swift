@@ -49,14 +49,14 @@ struct BodyStoreContractTests {
     }
 
     @Test(
-        "A write keeps its bodies at every cluster version, whether its holders are right, outdated or unknown",
-        arguments: [(ClusterVersion.first, 1), (.newest, 1), (.outsideStores, 2), (.newest, 2)], [[1], [9], []] as [[UInt64]])
-    func offers(_ setup: (version: ClusterVersion, bodyCount: Int), holders: [UInt64]) async throws {
-        try await withEngine(.replicatedFiles, version: setup.version) { engine in
+        "A write keeps its bodies, whether its holders are right, outdated or unknown",
+        arguments: [1, 2], [[1], [9], []] as [[UInt64]])
+    func offers(bodyCount: Int, holders: [UInt64]) async throws {
+        try await withEngine(.replicatedFiles) { engine in
             let (store, owner) = (engine.bodies, Owner(canonicalID: "o", displayName: "O"))
             _ = try await engine.write(CreateBucket(name: "bucket", owner: owner, location: ""))
             var bodies: [StoredBody] = []
-            for _ in 0..<setup.bodyCount { bodies.append(try await write(content, to: store)) }
+            for _ in 0..<bodyCount { bodies.append(try await write(content, to: store)) }
             let changes: [MetadataChange] = try bodies.map { body in
                 .putObject(
                     PutObject(
@@ -142,9 +142,7 @@ struct BodyStoreContractTests {
         try await withEngine(kind) { try await test($0.bodies) }
     }
 
-    private func withEngine(
-        _ kind: Kind, version: ClusterVersion = .newest, _ test: (any CoordinatedEngine) async throws -> Void
-    ) async throws {
+    private func withEngine(_ kind: Kind, _ test: (any CoordinatedEngine) async throws -> Void) async throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "bodies-\(UUID().uuidString)").path
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -158,13 +156,11 @@ struct BodyStoreContractTests {
             do { try await test(engine) } catch { Issue.record(error) }
             await engine.close()
         case .replicatedFiles:
-            let engine = try ReplicatedEngine.alone(in: directory, version: version)
+            let engine = try ReplicatedEngine.alone(in: directory)
             do {
                 _ = try await engine.start()
                 // Linearizable reads are refused until the node has founded its cluster.
                 while (try? await engine.index(of: .linearizable)) == nil { try await Task.sleep(for: .milliseconds(10)) }
-                // It raises its version only after it has begun to serve.
-                try await eventually { engine.node.clusterVersion == version }
                 try await test(engine)
             } catch { Issue.record(error) }
             await engine.close()

@@ -211,7 +211,7 @@ struct ReplicatedMetadataEngineTests {
 
 extension ReplicatedEngine {
     /// Opens the only member of a cluster.
-    static func alone(in directory: String, node: UInt64 = 1, version: ClusterVersion = .newest) throws -> ReplicatedEngine {
+    static func alone(in directory: String, node: UInt64 = 1) throws -> ReplicatedEngine {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         var node = RaftNodeConfiguration(
             nodeID: NodeID(node), nodes: [RaftNodeConfiguration.Node(id: NodeID(node), address: "127.0.0.1:1")],
@@ -220,7 +220,6 @@ extension ReplicatedEngine {
             logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         node.log.segmentByteCount = 1 << 20
         node.replica.raft.electionTicks = 10
-        node.replica.version = version
         var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
         configuration.requestTimeoutMilliseconds = 10_000
         configuration.reservedByteCount = 0

@@ -121,14 +121,14 @@ struct SimulationTests {
         #expect(missing.isSuperset(of: [.referencedByDurableQuorum, .bodiesAreAsReferenced, .restoresArePrepared]))
     }
 
-    @Test("In a rolling upgrade from the first version new kinds of writes are refused until all nodes have the newest build")
+    @Test("In a rolling upgrade from release 1.0.0 the cluster version never passes a member's build")
     func upgrade() throws {
         var settings = try Self.settings(1, "no-faults")
-        (settings.nodeCount, settings.clientCount, settings.oldVersion) = (3, 8, 1)
+        (settings.nodeCount, settings.clientCount, settings.oldVersion) = (3, 8, 14)
         let result = Simulation(settings).run()
         #expect(result.violation == nil, "\(result.violation.map { "\($0)" } ?? "")")
         let statistics = result.statistics
-        #expect(statistics.upgradeCount == 3 && statistics.tooNewCount > 0)
+        #expect(statistics.upgradeCount == 3)
         #expect(statistics.evaluations[.membersKnowVersion] > 0 && statistics.evaluations[.equalChanges] > 0)
     }
 

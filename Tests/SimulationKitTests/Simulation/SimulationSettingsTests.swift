@@ -31,7 +31,7 @@ struct SimulationSettingsTests {
             ("rustfs-simulate replay 1\nseed 3\nscenario nowhere", "line 3: no such scenario"),
             ("rustfs-simulate replay 1\nseed 3\ncolour red", "line 3: no such setting: colour"),
             ("rustfs-simulate replay 1\nseed 3\ntiny-limits perhaps", "line 3: true or false"),
-            ("rustfs-simulate replay 1\nseed 3\nupgrade-from 0", "line 3: a cluster version below the newest"),
+            ("rustfs-simulate replay 1\nseed 3\nupgrade-from 13", "line 3: a served cluster version below the newest"),
             ("rustfs-simulate replay 1\nseed 3\nlayout 4+4", "line 3: the layouts are 2+2, 2+2+1, 3, 3+3, 5"),
         ])
     func mistakes(text: String, reason: String) {
