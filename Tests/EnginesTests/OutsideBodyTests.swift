@@ -53,41 +53,23 @@ struct OutsideBodyTests {
         }
     }
 
-    @Test("A notice in the store concerns only the cluster that it names")
-    func succession() async throws {
+    @Test("A mandate in the store concerns only the family that it names")
+    func mandates() async throws {
         try await withEngine { engine in
             _ = try await put("k", block + 5, engine)
-            let notice = SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: 12)
-            #expect(await engine.outside.post(notice))
-            #expect(store.objects["superseded/ab/cd/12"] == ByteBuffer())
-            #expect(await engine.outside.notice(about: "ab") == notice)
-            for other in ["a", "cd"] { #expect(await engine.outside.notice(about: other) == nil) }
-            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: nil)))
-            #expect(await engine.outside.notice(about: "ab") == nil)
-            for old in ["cd", "ab"] {
-                #expect(await engine.outside.post(SuccessionNotice(predecessor: old, successor: "ef", forkIndex: 12)))
-            }
-            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "gh", forkIndex: 12)))
-            #expect(await engine.outside.notice(about: "ab")?.successor == "gh")
             #expect(await engine.outside.exchangeMandates("1-2-3/88", family: "77") == [])
             #expect(store.objects["superseded/77/epochs/1-2-3/88"] == ByteBuffer())
             #expect(await engine.outside.exchangeMandates(nil, family: "77") == ["1-2-3/88"])
             #expect(await engine.outside.exchangeMandates(nil, family: "7") == [])
-            #expect(await engine.outside.notice(about: "77") == nil)
         }
     }
 
-    @Test("A mandate or a withdrawal beyond the first page of a listing is found")
+    @Test("A mandate beyond the first page of a listing is found")
     func pagedNotices() async throws {
         try await withEngine { engine in
             _ = try await put("k", block + 5, engine)
-            for number in 1000...2000 {
-                try await store.put("superseded/77/epochs/\(number)-2-3/88", ByteBuffer())
-                try await store.put("superseded/ab/cd/\(number)", ByteBuffer())
-            }
+            for number in 1000...2000 { try await store.put("superseded/77/epochs/\(number)-2-3/88", ByteBuffer()) }
             #expect(await engine.outside.exchangeMandates(nil, family: "77").last == "2000-2-3/88")
-            #expect(await engine.outside.post(SuccessionNotice(predecessor: "ab", successor: "cd", forkIndex: nil)))
-            #expect(await engine.outside.notice(about: "ab") == nil)
         }
     }
 

@@ -14,7 +14,7 @@ private func member(_ number: UInt64) -> Member { Member(NodeIdentity(NodeID(num
 /// Every cluster but `east` was promoted from `east`, by this node.
 private func node(_ number: UInt64, of cluster: ClusterID, since time: UInt64 = 0) -> MemberReport {
     var report = MemberReport(member(number).identity, cluster: cluster)
-    (report.version, report.applied, report.epoch) = (.epochs, LogIndex(8), epoch(time))
+    (report.applied, report.epoch) = (LogIndex(8), epoch(time))
     report.members = [1, 2, 3].map(member)
     guard cluster != east else { return report }
     report.successions = [
@@ -62,7 +62,7 @@ struct FencingTests {
     func rivals() {
         var later = node(2, of: north, since: 200)
         #expect(promoted.hearing(later).standing == .superseded(by: north))
-        #expect(later.hearing(promoted).standing == .ordinary && !later.isRival(of: promoted))
+        #expect(later.hearing(promoted).standing == .ordinary)
         later.isTentative = true
         #expect(promoted.hearing(later).standing == .ordinary)
     }
@@ -103,24 +103,22 @@ struct FencingTests {
         #expect(stance.fence.rank(of: west) > epoch(500) && stance.fence.served?.cluster == east)
     }
 
-    @Test("Below version 14, a decision waits for the upgrade")
-    func upgrade() throws {
-        var old = try node(1, of: east).reinstated(abandoning: west)
-        #expect(old.pendingEpoch != nil)
-        old.version = .sites
-        #expect(old.pendingEpoch == nil && old.hearing(node(2, of: north)).standing == .superseded(by: north))
+    @Test("A stored promotion without an epoch stops only the cluster that it replaced, unless that has an epoch or gave it up")
+    func withoutEpoch() throws {
+        let stored = node(3, of: west)
+        var old = node(1, of: east)
+        #expect(old.hearing(stored).standing == .superseded(by: west))
+        #expect(node(2, of: north).hearing(stored).isRunning && node(1, of: east, since: 5).hearing(stored).isRunning)
+        old.ignored = [west]
+        #expect(old.hearing(stored).isRunning)
+        #expect(try stored.hearing(old.reinstated(abandoning: west).committed).standing == .superseded(by: east))
     }
 
-    @Test("A cluster whose decision waits for the upgrade is a rival of the one that it cannot stop yet")
-    func rivalBeforeUpgrade() throws {
-        var back = try node(1, of: east).hearing(promoted).reinstated(abandoning: west)
-        #expect(!promoted.isRival(of: back))
-        back.version = .sites
-        #expect(back.hearing(promoted).isRunning && promoted.hearing(back).isRunning && promoted.isRival(of: back))
-
-        var later = node(2, of: north)
-        (later.version, later.fence.decided) = (.sites, Mandate(north, epoch: epoch(200)))
-        #expect(later.isRival(of: promoted) && promoted.isRival(of: later))
+    @Test("A node that was superseded without an epoch stays so")
+    func storedSuperseded() {
+        var old = node(1, of: east)
+        old.standing = .superseded(by: west)
+        #expect(old.hearing().standing == old.standing && old.hearing(node(2, of: east)).standing == old.standing)
     }
 
     @Test("Silent members are called only after a decision")

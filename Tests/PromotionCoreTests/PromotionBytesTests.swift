@@ -16,12 +16,10 @@ struct PromotionBytesTests {
     private var succession: String { "77 88 2 10 8 4 \(members)" }
 
     @Test func calls() throws {
-        let news = News(Fence(served: Mandate(ClusterID(88), epoch: epoch)), epoch: epoch)
+        let news = News(Fence(served: Mandate(ClusterID(88), epoch: epoch)), epoch: epoch, successions: [made])
         let calls: [(PromotionCall, String)] = [
-            (.survey, "1/1"),
-            (.announce([made]), "2/1 1/2 \(succession)"),
             (.step(.freeze, of: ClusterID(77), survivors: made.survivors, keeping: LogIndex(9)), "3/1 2/1 77 \(members) 9"),
-            (.exchange(news), "4/1  1/1 88 1 2 3  0/1  1 2 3  0/2"),
+            (.exchange(news), "4/1  1/1 88 1 2 3  0/1  1 2 3  1/2 \(succession)"),
             (.raise(epoch, of: ClusterID(88)), "9/1 1 2 3 88"),
         ]
         for (call, fields) in calls {
@@ -47,7 +45,7 @@ struct PromotionBytesTests {
             (report.members, report.readers, report.leader) = (made.survivors, [NodeID(7)], NodeID(4))
             (report.successions, report.isTentative, report.ignored) = ([made], true, [ClusterID(99)])
             let fields = """
-                4 6  1/1 77  \(standingFields)  13/4  2 10  9
+                4 6  1/1 77  \(standingFields)  14/4  2 10  9
                 1/2 4 0/2 0/2 0/2 0/1  0/1 1/1
                 \(members)  1/2 7  1/1 4  0/1
                 1/2 \(succession)  1/1  1/2 99

@@ -39,6 +39,13 @@ private func promoted(_ number: UInt64, by made: Succession) -> MemberReport {
     }
 }
 
+/// It has served under an epoch, and so outranks the clusters that have none.
+private func winner(_ number: UInt64) -> MemberReport {
+    var report = promoted(number, by: succession(members(number), to: 99))
+    report.epoch = Epoch(above: .zero, at: 1000, random: 1)
+    return report
+}
+
 private func tentative(_ number: UInt64, by made: Succession) -> MemberReport {
     var report = promoted(number, by: made)
     (report.isTentative, report.leader) = (true, made.founder)
@@ -81,7 +88,6 @@ struct PromotionTests {
             (ids(4), [frozen(4, with: members(4)), oldLeader], .leaderReturned(NodeID(1))),
             (ids(4), [report(4), report(1), report(2)], .quorumAnswers(ids(1, 2))),
             (ids(4, 5), [report(4), damaged], .damagedFounder(NodeID(5))),
-            (ids(4), [report(4) { $0.version = .coordination }], .olderVersion),
             (ids(4), [report(4) { $0.standing = .superseded(by: ClusterID(88)) }], .superseded(by: ClusterID(88))),
             (ids(4), [report(4), frozen(5, with: members(5, 6))], .otherSurvivors(ids(5, 6))),
             (ids(4), [frozen(4, with: members(4, 5)), report(5)], .otherSurvivors(ids(4, 5))),
@@ -146,21 +152,19 @@ struct PromotionTests {
         #expect(reaction(frozen(1, with: members(1))) == nil)
         #expect(reaction(report(1) { $0.standing = .founding(rival.successions[0]) }) == nil)
         #expect(reaction(rival) == nil)
-        #expect(rival.isRival(of: promoted(4, by: notice)) && !rival.isRival(of: report(2)))
     }
 
-    @Test("Without epochs, a successor that was given up stops nothing, and sees a rival")
+    @Test("Without epochs, a successor that was given up stops nothing")
     func abandoned() throws {
         let (made, reinstated) = (succession(members(4)), report(1) { $0.ignored = [ClusterID(88)] })
         #expect(reinstated.told([made]) == nil)
         #expect(reinstated.told([succession(members(5), to: 99)]) == .superseded(by: ClusterID(99)))
-        #expect(promoted(4, by: made).isRival(of: reinstated))
         #expect(try judge(ids(1), reinstated, promoted(4, by: made)).step == .freeze(ids(1)))
 
         var heir = promoted(4, by: succession(members(4), to: 99))
         heir.successions += heir.successions
         heir.successions[1].predecessor = made.successor
-        #expect(reinstated.told(heir.notices) == nil && heir.isRival(of: reinstated))
+        #expect(reinstated.told(heir.notices) == nil)
         #expect(try judge(ids(1), reinstated, heir).step == .freeze(ids(1)))
         var rejoined = promoted(1, by: made)
         rejoined.ignored = reinstated.ignored
@@ -179,7 +183,6 @@ struct PromotionTests {
             (estranged, [promoted(4, by: made), oldLeader], following),
         ]
         for (own, others, standing) in cases { #expect(own.reaction(among: others, start: 1) == standing) }
-        #expect(!promoted(5, by: succession(members(5, 6), to: 99)).isRival(of: founder))
     }
 
     @Test("The command waits for a second survivor only while one may come")
@@ -199,7 +202,7 @@ struct PromotionTests {
         #expect(try judge(ids(4, 6), follower, founder).step == .confirm(made))
         let cases: [([MemberReport], PromotionRefusal)] = [
             ([oldLeader], .leaderReturned(NodeID(1))), ([report(1), report(2)], .quorumAnswers(ids(1, 2))),
-            ([promoted(5, by: succession(members(5), to: 99))], .abandoned(NodeID(4))),
+            ([winner(5)], .abandoned(NodeID(4))),
         ]
         for (others, refusal) in cases {
             #expect(throws: refusal) { try Promotion(survivors: ids(4, 6), own: founder, others: [follower] + others) }
@@ -258,17 +261,17 @@ struct PromotionTests {
         #expect(try judge(ids(4, 5), founder, follower, rival).step == .confirm(made))
     }
 
-    @Test("A tentative node yields to another promotion of its predecessor, and to no other")
+    @Test("A tentative node yields to a higher epoch")
     func overtaken() {
-        let (made, other) = (succession(members(4, 5, 6)), succession(members(5), to: 99))
-        var (node, earlier) = (tentative(6, by: made), succession(members(1), to: 77))
-        earlier.predecessor = ClusterID(66)
-        #expect(node.told([other]) == .superseded(by: ClusterID(99)))
-        #expect(node.told([earlier, made]) == nil)
-        node.isChangingMembers = true
-        #expect(node.told([other]) == nil)
-        (node.isChangingMembers, node.ignored) = (false, [ClusterID(99)])
-        #expect(node.told([other]) == nil)
+        let node = tentative(6, by: succession(members(4, 5, 6)))
+        #expect(node.reaction(hearing: [winner(5).news], start: 1)?.standing == .superseded(by: ClusterID(99)))
+    }
+
+    @Test("A state from before 1.0.0 is promoted with a warning about the other nodes")
+    func olderState() throws {
+        let promotion = try judge(ids(4), report(4) { $0.version = .first })
+        #expect(promotion.step == .freeze(ids(4)) && promotion.warnings.contains { $0.contains("before 1.0.0") })
+        #expect(try judge(ids(4), report(4)).warnings.isEmpty)
     }
 
     @Test("Survivors that have lost their founder are told which cluster has outranked theirs")
@@ -290,7 +293,7 @@ struct PromotionTests {
         #expect(founder.mayTakeStep(with: ids(4)) && !founder.mayTakeStep(with: ids(4, 5)))
         let cases: [(MemberReport, PromotionRefusal)] = [
             (oldLeader, .leaderReturned(NodeID(1))), (frozen(5, with: made.survivors), .otherSurvivors(ids(4, 5))),
-            (promoted(5, by: succession(members(5), to: 99)), .abandoned(NodeID(4))),
+            (winner(5), .abandoned(NodeID(4))),
         ]
         for (other, refusal) in cases { #expect(throws: refusal) { try judge(ids(4), founder, other) } }
     }
@@ -304,10 +307,12 @@ struct PromotionTests {
         #expect(succession(members(4)).lastSharedIndex(with: log) == LogIndex(8))
     }
 
-    @Test("The new cluster keeps the objects and the version, and has only the survivors")
-    func refounding() throws {
+    @Test(
+        "The new cluster keeps the objects, has only the survivors, and begins at a version that is served",
+        arguments: [ClusterVersion.first, .oldestServed, .newest])
+    func refounding(version: ClusterVersion) throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.sites))
+        try bench.apply(.raiseVersion(version))
         try bench.operation(3, sequenceNumber: 50, mark: 1, TestOperations.put("key", 1))
         var made = succession(members(2, 3))
         made.fork.index = bench.index
@@ -316,7 +321,7 @@ struct PromotionTests {
         try bench.store.commit(transaction, durability: .synced)
         try bench.reload()
         let state = bench.machine.state
-        #expect(state.cluster == ClusterID(88) && state.version == .sites && state.sessions.isEmpty)
+        #expect(state.cluster == ClusterID(88) && state.version == max(version, .oldestServed) && state.sessions.isEmpty)
         #expect(state.configuration == Configuration(voters: ids(2), learners: ids(3)))
         #expect(state.applied.rawValue > UInt64(UInt32.max))
         #expect(state.topology.pendingVoters == ids(3))
@@ -347,7 +352,7 @@ struct PromotionTests {
         let epoch = Epoch(above: .zero, at: 5, random: 6)
         let fence = Fence(served: Mandate(ClusterID(88), epoch: epoch), decided: Mandate(ClusterID(77), epoch: epoch))
         let news = News(fence, epoch: epoch, successions: [made])
-        for call in steps + [.survey, .announce([made]), .exchange(News()), .exchange(news)] {
+        for call in steps + [.exchange(News()), .exchange(news)] {
             #expect(try PromotionCall(decoding: call.encoded()) == call)
         }
         let standings: [Standing] = [

@@ -20,7 +20,7 @@ struct RejoinerTests {
 
     private func target(_ cluster: ClusterID, _ epoch: Epoch, ignoring ignored: [ClusterID] = []) -> MemberReport {
         var report = MemberReport(NodeIdentity(NodeID(1), Incarnation(101)), cluster: cluster)
-        (report.version, report.epoch, report.ignored, report.applied) = (.epochs, epoch, ignored, LogIndex(9))
+        (report.epoch, report.ignored, report.applied) = (epoch, ignored, LogIndex(9))
         let made = Succession(
             predecessor: origin, successor: cluster, fork: report.end, committed: .zero, founder: report.node, survivors: [])
         if cluster != origin { report.successions = [made] }
@@ -85,11 +85,10 @@ struct RejoinerTests {
         #expect(join(stopped, target(third, epoch(9))) == epoch(9))
     }
 
-    @Test("A cluster below version 14 is not raised, and takes no node that would stop it")
-    func olderTarget() {
-        var older = target(rival, .zero)
-        older.version = .sites
-        #expect(join(Rejoiner(cluster: own, epoch: .zero, lastRevision: 99, ancestors: [origin]), older) == .zero)
-        #expect(refusal(node(knowing: Fence(served: Mandate(own, epoch: epoch(5)))), older).contains("version 14"))
+    @Test("A cluster that was promoted without an epoch takes one only for a node that would stop it")
+    func targetWithoutEpoch() {
+        #expect(
+            join(Rejoiner(cluster: own, epoch: .zero, lastRevision: 99, ancestors: [origin]), target(rival, .zero)) == .zero)
+        #expect(join(node(knowing: Fence(served: Mandate(own, epoch: epoch(5)))), target(rival, .zero)) > epoch(5))
     }
 }

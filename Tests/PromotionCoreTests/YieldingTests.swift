@@ -7,7 +7,7 @@ import Testing
 @Suite("Which of two unrelated clusters stops")
 struct YieldingTests {
     enum Event: CaseIterable {
-        case beganWithData, restored, addedMember, addedReader, removedFounder, tookEpoch, reinstatedOffline, stayedAtVersion13
+        case beganWithData, restored, addedMember, addedReader, removedFounder, tookEpoch, reinstatedOffline
     }
 
     /// A cluster that two nodes have founded. The first one's id and address are also in use in the other cluster.
@@ -27,7 +27,7 @@ struct YieldingTests {
                 cluster: ClusterID(cluster), index: LogIndex(events.contains(.beganWithData) ? 9 : 1),
                 configuration: Configuration(), members: [member(1), member(secondFounder)])
             report = MemberReport(contested, cluster: genesis.cluster)
-            (report.version, report.members) = (.epochs, genesis.members)
+            report.members = genesis.members
             for event in events {
                 switch event {
                 case .beganWithData: break
@@ -39,7 +39,6 @@ struct YieldingTests {
                 case .removedFounder: report.members.removeFirst()
                 case .tookEpoch: report.epoch = epoch
                 case .reinstatedOffline: report.fence.decided = Mandate(genesis.cluster, epoch: epoch)
-                case .stayedAtVersion13: report.version = .sites
                 }
             }
         }
@@ -48,7 +47,6 @@ struct YieldingTests {
             var subsets: [[Event]] = [[]]
             for event in Event.allCases { subsets += subsets.map { $0 + [event] } }
             return subsets.map { History($0, cluster: cluster, secondFounder: secondFounder) }
-                .filter { !($0.has(.tookEpoch) && $0.has(.stayedAtVersion13)) }
         }
 
         func has(_ any: Event...) -> Bool { any.contains(where: events.contains) }
@@ -65,7 +63,7 @@ struct YieldingTests {
         let untouched: [[Event]] = [[], [.addedReader], [.removedFounder], [.addedReader, .removedFounder]]
         for own in History.all(cluster: 1, secondFounder: 2) {
             let stopped = others.filter(own.stops)
-            let ownsMachine = own.has(.beganWithData, .restored, .addedMember) && !own.has(.removedFounder, .stayedAtVersion13)
+            let ownsMachine = own.has(.beganWithData, .restored, .addedMember) && !own.has(.removedFounder)
             let hasOtherNode = secondFounder != 2 || own.has(.addedMember, .addedReader)
             let expected = (own.has(.tookEpoch) || ownsMachine) && hasOtherNode ? untouched : []
             let stopsToo = stopped.contains { $0.stops(own) }

@@ -16,13 +16,9 @@ package struct PeerCaller: Sendable {
         (self.identity, self.eventLoop, self.settings, self.tls) = (identity, eventLoop, settings, tls)
     }
 
-    /// - Parameters:
-    ///   - question: may arrive more than once.
-    ///   - fallback: is asked if the peer hangs up, as a release does that does not know the question.
+    /// - Parameter question: may arrive more than once.
     /// - Returns: nil: no answer came in time, or the task was cancelled.
-    package func call(_ peer: PeerContact, _ question: [UInt8], or fallback: [UInt8]? = nil, timeoutMilliseconds: Int64) async
-        -> [UInt8]?
-    {
+    package func call(_ peer: PeerContact, _ question: [UInt8], timeoutMilliseconds: Int64) async -> [UInt8]? {
         guard let address = try? NetworkAddress(ofPeer: peer.address) else { return nil }
         var bytes = PeerHandshake(
             .call, versions: settings.versions, sender: identity, receiverNode: peer.node, receiverIncarnation: peer.incarnation
@@ -43,8 +39,7 @@ package struct PeerCaller: Sendable {
             }
             if let received { return received }
         }
-        guard let fallback else { return nil }
-        return await call(peer, fallback, timeoutMilliseconds: (deadline - NIODeadline.now()).nanoseconds / 1_000_000)
+        return nil
     }
 
     /// Completes when the channel is closed.

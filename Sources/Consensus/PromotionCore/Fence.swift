@@ -27,7 +27,7 @@ package struct News: Hashable, Sendable {
     package var fence: Fence
     /// The epoch under which the sender's own cluster has served, or zero.
     package var epoch: Epoch
-    /// They let a frozen survivor follow, and supersede nodes without an epoch.
+    /// They name the survivors, so that a frozen one can follow.
     package var successions: [Succession]
 
     package init(_ fence: Fence = Fence(), epoch: Epoch = .zero, successions: [Succession] = []) {

@@ -1,4 +1,3 @@
-import MetadataState
 package import Raft
 package import ReplicaCore
 
@@ -18,7 +17,7 @@ extension MemberReport {
 
     /// The decision that the node must get into the replicated state before it takes a write.
     package var pendingEpoch: Epoch? {
-        guard isRunning, hasState, version >= .epochs, let decided = fence.decided else { return nil }
+        guard isRunning, hasState, let decided = fence.decided else { return nil }
         return decided.cluster == cluster && decided.epoch > epoch ? decided.epoch : nil
     }
 
@@ -39,7 +38,7 @@ extension MemberReport {
         case .superseded:
             if let winner = next.outranking {
                 next.standing = .superseded(by: winner.cluster)
-            } else if next.rank > rank, version >= .epochs {
+            } else if next.rank > rank {
                 // The operator has chosen this cluster again, on another node.
                 next.standing = .ordinary
             }
@@ -55,6 +54,7 @@ extension MemberReport {
             if hasState, let winner = next.outranking {
                 next.standing = .superseded(by: winner.cluster)
             } else {
+                // A promotion that a release before 1.0.0 has stored has no epoch, and must still stop the site that it replaced.
                 next.standing = next.reaction(toSuccessionsIn: heard.filter { $0.epoch == .zero }, start: start) ?? standing
             }
         }
@@ -107,12 +107,9 @@ extension MemberReport {
     /// Whether a later decision has overtaken the cluster that has this epoch and these successions.
     func disregards(_ epoch: Epoch, _ successions: [Succession]) -> Bool {
         guard let successor = successions.last?.successor else { return true }
-        if epoch > .zero {
-            let other = max(epoch, fence.rank(of: successor))
-            if other < max(rank, fence.served?.epoch ?? .zero) { return true }
-            if rank > .zero { return false }
-        }
-        return !heedsNoticesWithoutEpoch || ignores(successor, given: successions)
+        guard epoch > .zero else { return rank > .zero || ignores(successor, given: successions) }
+        if max(epoch, fence.rank(of: successor)) < max(rank, fence.served?.epoch ?? .zero) { return true }
+        return rank == .zero && ignores(successor, given: successions)
     }
 
     func knowing(_ heard: [News]) -> MemberReport {
@@ -127,6 +124,7 @@ extension MemberReport {
     }
 
     private func reaction(toSuccessionsIn heard: [News], start: UInt64) -> Standing? {
-        reaction(to: heard.filter { !disregards($0.epoch, $0.successions) }.flatMap(\.successions), start: start)
+        let notices = heard.filter { !disregards($0.epoch, $0.successions) }.flatMap(\.successions)
+        return notices.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
     }
 }

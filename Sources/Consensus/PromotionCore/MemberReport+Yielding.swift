@@ -1,4 +1,3 @@
-import MetadataState
 package import Raft
 package import ReplicaCore
 
@@ -7,15 +6,12 @@ extension MemberReport {
     /// Whether this node asks the unrelated cluster that runs in the place of `member` to yield. No cluster both claims and yields.
     package func claims(_ member: NodeIdentity, genesis: Genesis?, restore: RestoreState) -> Bool {
         guard let genesis, isRunning, !isTentative, !looksAccidental(genesis, restore) else { return false }
-        if epoch > .zero { return true }
-        // The version rises only when all members but readers support it. So that disk was replaced after its upgrade, and an
-        // upgrade alone stops no cluster.
-        return version >= .epochs && members.member(member.node)?.identity == member && !readers.contains(member.node)
+        return epoch > .zero || members.member(member.node)?.identity == member && !readers.contains(member.node)
     }
 
     /// Whether this node stops for an unrelated cluster that claims its place.
     package func yields(to claimant: NodeID, genesis: Genesis?, restore: RestoreState) -> Bool {
-        guard let genesis, version >= .epochs, stance == Stance() else { return false }
+        guard let genesis, stance == Stance() else { return false }
         // A bootstrap needs all founders empty, so the earlier cluster lives on only in other nodes. If the claimant has a
         // founder's id, this disk may be the earlier one and have come back.
         return looksAccidental(genesis, restore) && genesis.members.member(claimant) == nil

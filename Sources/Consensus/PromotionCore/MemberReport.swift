@@ -7,7 +7,7 @@ package struct MemberReport: Hashable, Sendable {
     package var identity: NodeIdentity
     package var cluster: ClusterID?
     package var standing = Standing.ordinary
-    package var version = ClusterVersion.sites
+    package var version = ClusterVersion.oldestServed
     package var end = LogEnd(term: .zero, index: .zero)
     /// Zero: it has no state yet.
     package var applied = LogIndex.zero
@@ -91,51 +91,10 @@ package struct MemberReport: Hashable, Sendable {
         (leader == nil || givesUpWaiting(with: nodes)) && standing.mayFreeze(with: nodes, in: cluster)
     }
 
-    // MARK: Notices
+    // MARK: Successions
 
-    /// What supersedes the nodes of its predecessors.
+    /// Its successions once the promotion is final. They name the survivors, which may still be frozen.
     package var notices: [Succession] { isTentative ? [] : successions }
-
-    /// What this node becomes by notices that it does not disregard; nil: it stays as it is.
-    package func reaction(to notices: [Succession], start: UInt64) -> Standing? {
-        // Another promotion of the same cluster has become final first. An unapplied change may be this cluster's first vote,
-        // after which the node may have acknowledged writes.
-        if isTentative, isRunning, !isChangingMembers,
-            let winner = notices.first(where: { $0.predecessor == successions.last?.predecessor && $0.successor != cluster })
-        {
-            return .superseded(by: winner.successor)
-        }
-        return notices.compactMap { standing.reaction(to: $0, as: identity, in: cluster, start: start) }.first
-    }
-
-    // MARK: Decisions without an epoch
-
-    /// Below version 14, a promotion stops only the clusters that it descends from, unless they have given it up.
-    package var heedsNoticesWithoutEpoch: Bool { rank == .zero || version < .epochs }
-
-    /// A superseded node passes the winner's successions on, because some of its members may obey nothing else.
-    package func news(relaying cause: News?) -> News {
-        guard case .superseded = standing, let cause else { return news }
-        return News(news.fence, epoch: cause.epoch, successions: cause.successions)
-    }
-
-    /// A store's notice does not name the survivors, so a frozen node waits for a call.
-    package func reaction(toStoredSuccessor successor: ClusterID) -> Standing? {
-        isRunning && heedsNoticesWithoutEpoch && !ignored.contains(successor) ? .superseded(by: successor) : nil
-    }
-
-    /// Whether both clusters accept writes and neither will stop the other: they were promoted from the same one, or the other is
-    /// this one's predecessor and was reinstated.
-    package func isRival(of other: MemberReport) -> Bool {
-        guard let cluster, cluster != other.cluster, !isTentative, !other.isTentative else { return false }
-        // Below version 14, the higher rank protects its own cluster, but cannot stop the other.
-        let higher = rank > other.rank ? self : other
-        let areOrdered = min(rank, other.rank) > .zero && max(epoch, other.epoch) > .zero && higher.version >= .epochs
-        guard isRunning, other.isRunning, !areOrdered else { return false }
-        if other.ignores(cluster, given: successions) { return true }
-        return succession(of: other.cluster) == nil && other.succession(of: cluster) == nil
-            && successions.contains { other.succession(of: $0.predecessor) != nil }
-    }
 
     /// Whether the operator has given up that cluster, or one that it descends from and this node's does not.
     func ignores(_ other: ClusterID, given known: [Succession]) -> Bool {

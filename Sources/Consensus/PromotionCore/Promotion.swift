@@ -21,6 +21,9 @@ package struct Promotion: Sendable {
         case done(Succession)
     }
 
+    private static let olderNodesWarning =
+        "The other nodes may run a release before 1.0.0, which a promotion does not stop. Keep them stopped until you have upgraded them."
+
     package private(set) var step = Step.found
     /// The survivors, sorted by node.
     package private(set) var pledge: [Member] = []
@@ -56,6 +59,7 @@ package struct Promotion: Sendable {
             reports.append(report)
             if report.lacks != 0 { warnings += Lacks(rawValue: report.lacks).sentences(about: node) }
         }
+        if own.hasState, own.version < .oldestServed { warnings.append(Self.olderNodesWarning) }
         let tentative = try Self.tentativeSuccession(of: reports, among: all)
         if let tentative, nodes.allSatisfy({ tentative.survivors.member($0) != nil }) {
             let late = reports.filter { $0.cluster == tentative.predecessor && $0.reaction(among: reports, start: 0) != nil }
@@ -107,7 +111,6 @@ package struct Promotion: Sendable {
         if case .superseded(let successor) = own.standing { throw .superseded(by: successor) }
         guard survivors.contains(own.node) else { throw .notSurvivor(own.node) }
         guard own.cluster != nil, !own.members.isEmpty else { throw .noState }
-        guard !own.hasState || own.version >= .sites else { throw .olderVersion }
     }
 
     /// The promotion that this very command has made. Once the voters have moved elsewhere, the same survivors mean a new one.

@@ -4,11 +4,8 @@ package import ReplicaCore
 
 /// What one node asks of another in a promotion (docs/formats/promotion.md). Each call may be repeated.
 package enum PromotionCall: Hashable, Sendable {
-    /// Tells the news, and asks for a full report. Releases without epochs know only `survey` and `announce`.
+    /// Tells the news, and asks for a full report.
     case exchange(News)
-    case survey
-    /// The caller's cluster has superseded these.
-    case announce([Succession])
     /// A step of the promotion of that cluster with those survivors. `found` fails unless it can keep the log through that entry.
     case step(Step, of: ClusterID, survivors: [Member], keeping: LogIndex)
     /// `rejoin` asks that cluster to commit the epoch. This is a call between peers, so a join token alone moves no epoch.
@@ -38,10 +35,6 @@ package enum PromotionCall: Hashable, Sendable {
             bytes.append(fence: news.fence)
             bytes.append(epoch: news.epoch)
             bytes.append(successions: news.successions)
-        case .survey: bytes += [1]
-        case .announce(let successions):
-            bytes += [2]
-            bytes.append(successions: successions)
         case .step(let step, let cluster, let survivors, let last):
             bytes += [3, step.rawValue]
             bytes.appendLittleEndian(cluster.rawValue)
@@ -59,8 +52,6 @@ package enum PromotionCall: Hashable, Sendable {
         var reader = BytesReader(bytes)
         try reader.readVersion(Self.layoutVersion)
         switch try reader.readUInt8() {
-        case 1: self = .survey
-        case 2: self = .announce(try reader.readSuccessions())
         case 3:
             self = .step(
                 try reader.readCode("step"), of: ClusterID(try reader.readUInt64()), survivors: try reader.readSurvivors(),
@@ -77,7 +68,7 @@ package enum PromotionCall: Hashable, Sendable {
 package enum PromotionAnswer: Hashable, Sendable {
     /// As the node is after the call.
     case fullReport(MemberReport)
-    /// Only the fields that releases without epochs know.
+    /// A step or `raise` is done. The report lacks the epoch and the fields after it.
     case report(MemberReport)
     case loss(PromotionLoss)
     /// The step does not fit what the node is doing now.

@@ -94,7 +94,6 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
     case superseded(by: ClusterID)
     case damagedFounder(NodeID)
     case noState
-    case olderVersion
     case busy(NodeID)
     /// A step has failed on that node. Earlier steps stand.
     case failed(NodeID, String)
@@ -138,8 +137,6 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .damagedFounder(let node):
             "Node \(node) has the newest log, but its store is damaged. Stop it and leave it out of the survivors, which loses the entries that only it has."
         case .noState: "The survivors have not received the cluster's metadata yet, so there is nothing to promote."
-        case .olderVersion:
-            "Promotion requires cluster version \(ClusterVersion.sites). See docs/operations/lose-the-quorum.md for older clusters."
         case .busy(let node): "Node \(node) is in the middle of another step of a promotion. Repeat the command."
         case .failed(let node, let reason): "A step failed on node \(node): \(reason). Repeat the command to continue."
         }

@@ -7,6 +7,8 @@ package import ReplicaCore
 extension ReplicatedStateMachine {
     /// Turns the state into the first one of the successor. The commit must follow, synced, and the log then begins behind the state.
     ///
+    /// An older state rises to `ClusterVersion.oldestServed` here, so that the successor has its epoch before it can take a write.
+    ///
     /// - Parameters:
     ///   - milliseconds: UTC.
     ///   - lacking: the bodies of which the founder has no file.
@@ -18,7 +20,7 @@ extension ReplicatedStateMachine {
         precondition(old.cluster == succession.predecessor && old.applied == succession.fork.index, "not the state at the fork")
         var metadata = try MetadataStateMachine(loading: transaction)
         let lineage = succession.lineage
-        let first = old.takesEpoch(of: succession) ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
+        let first = succession.epoch > .zero ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
         try metadata.promote(
             as: lineage, at: milliseconds, committed: succession.committed.rawValue, lacking: lacking, first: first,
             in: transaction)
@@ -27,7 +29,8 @@ extension ReplicatedStateMachine {
         let genesis = Genesis(
             cluster: succession.successor, index: appliedIndex,
             configuration: Configuration(voters: [succession.founder], learners: learners), members: succession.survivors)
-        found(genesis, version: old.version, topology: old.successorTopology(after: succession), in: transaction)
+        let version = max(old.version, .oldestServed)
+        found(genesis, version: version, topology: old.successorTopology(after: succession), in: transaction)
     }
 }
 
@@ -50,14 +53,11 @@ extension ReplicatedState {
     /// The old cluster may have assigned ids that the survivors never heard of, and may still be doing so.
     package static let skippedIDCount: UInt64 = 10_000
 
-    /// A founder decides before it has applied its whole log, and so before it knows the version.
-    func takesEpoch(of succession: Succession) -> Bool { version >= .epochs && succession.epoch != .zero }
-
     /// What the successor begins with.
     package func successorTopology(after succession: Succession) -> Topology {
         let old: Topology = topology
         var next = old
-        if takesEpoch(of: succession) { (next.epoch, next.origin) = (succession.epoch, old.family(of: succession.predecessor)) }
+        if succession.epoch > .zero { (next.epoch, next.origin) = (succession.epoch, old.family(of: succession.predecessor)) }
         let others = succession.survivors.map(\.node).filter { $0 != succession.founder }
         next.pendingVoters = Array(others.prefix(Plan.voterCountMax - 1))
         // An entry that was never committed may have removed a survivor, and its profile. It counts for the others' site.

@@ -1,4 +1,3 @@
-import MetadataState
 import Raft
 package import ReplicaCore
 
@@ -47,7 +46,7 @@ package struct Rejoiner: Hashable, Sendable {
             ?? Succession(
                 predecessor: cluster, successor: kept, fork: LogEnd(term: .zero, index: .zero), committed: .zero,
                 founder: target.node, survivors: target.members.filter { $0.node == target.node })
-        let raised = target.version >= .epochs ? nextEpoch(for: target, at: clock, random: random) : nil
+        let raised = nextEpoch(for: target, at: clock, random: random)
         succession.epoch = raised ?? target.epoch
         return .follow(succession, raising: raised)
     }
@@ -63,7 +62,7 @@ package struct Rejoiner: Hashable, Sendable {
 
     private func objection(to target: MemberReport, _ kept: ClusterID) -> String? {
         let current = max(target.rank, known.rank(of: kept))
-        let (isAncestor, hasEpochs) = (ancestors.contains(kept), target.version >= .epochs)
+        let isAncestor = ancestors.contains(kept)
         let wasGivenUp = ([cluster] + ancestors.drop { $0 != kept }.dropFirst()).contains { target.ignored.contains($0) }
         // A mistaken address must not let a leftover of the old site stop the cluster that replaced it.
         if isAncestor, rank > current, !wasGivenUp {
@@ -71,15 +70,11 @@ package struct Rejoiner: Hashable, Sendable {
                 + "since then, first run `reinstate --abandon \(cluster)` on the nodes of cluster \(kept)"
         }
         // The node would bring this news along, and so stop the cluster that it joins.
-        if let served = known.served, served.epoch > current, !target.ignored.contains(served.cluster) {
-            if served.epoch > rank {
-                return "cluster \(kept) was superseded by cluster \(served.cluster), so rejoin that one. If it is lost, first "
-                    + "run `reinstate --abandon \(served.cluster)` on the nodes of cluster \(kept)"
-            }
-            if !hasEpochs { return "cluster \(kept) needs cluster version 14 for this node: upgrade its members first" }
+        if let served = known.served, served.epoch > max(current, rank), !target.ignored.contains(served.cluster) {
+            return "cluster \(kept) was superseded by cluster \(served.cluster), so rejoin that one. If it is lost, first "
+                + "run `reinstate --abandon \(served.cluster)` on the nodes of cluster \(kept)"
         }
-        let isRelated =
-            !target.successions.isEmpty || hasEpochs && (current > .zero || isAncestor && (isTentative || wasGivenUp))
+        let isRelated = !target.successions.isEmpty || current > .zero || isAncestor && (isTentative || wasGivenUp)
         return isRelated ? nil : "cluster \(kept) was not promoted from this node's cluster"
     }
 

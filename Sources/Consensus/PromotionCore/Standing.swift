@@ -22,7 +22,7 @@ package struct Succession: Hashable, Sendable {
     package var founder: NodeID
     /// The first members of the successor, sorted by node.
     package var survivors: [Member]
-    /// It has no effect below `ClusterVersion.epochs`.
+    /// Zero if a release before 1.0.0 has made the decision.
     package var epoch = Epoch.zero
 
     package init(

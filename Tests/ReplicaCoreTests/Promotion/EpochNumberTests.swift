@@ -25,7 +25,7 @@ struct EpochNumberTests {
         return made
     }
 
-    private func promoted(_ epoch: Epoch, at version: ClusterVersion = .epochs) throws -> ApplyBench {
+    private func promoted(_ epoch: Epoch, at version: ClusterVersion = .oldestServed) throws -> ApplyBench {
         var bench = try ApplyBench()
         try bench.apply(.raiseVersion(version))
         try bench.operation(3, sequenceNumber: 50, mark: 1, TestOperations.put("key", 1))
@@ -77,18 +77,17 @@ struct EpochNumberTests {
         #expect(east.machine.topology.epoch == Self.first && east.machine.topology.origin == ClusterID(77))
     }
 
-    @Test("Below version 14, the epoch leaves no trace in the state")
-    func olderCluster() throws {
-        let (with, without) = try (promoted(Self.first, at: .sites), promoted(.zero, at: .sites))
-        #expect(with.index == without.index && with.machine.topology == without.machine.topology)
-        #expect(with.machine.topology.encode().first == 1)
-        #expect(try lastRevision(with.store) == lastRevision(without.store))
+    @Test("The successor of an older state begins with its epoch too", arguments: [1, 8, 13] as [UInt32])
+    func olderState(version: UInt32) throws {
+        let bench = try promoted(Self.first, at: ClusterVersion(version))
+        #expect(bench.machine.state.version == .oldestServed && bench.machine.topology.epoch == Self.first)
+        #expect(try lastRevision(bench.store) >= Self.first.revision)
     }
 
     @Test("Only a higher epoch lifts the revisions, and only as far as it or the clock says")
     func raising() throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.epochs))
+        try bench.apply(.raiseVersion(.oldestServed))
         func raise(_ epoch: Epoch, at time: UInt64) throws -> UInt64 {
             try bench.apply(.topology(TopologyUpdate([.raiseEpoch(epoch)], at: time)))
             try bench.reload()
@@ -116,17 +115,5 @@ struct EpochNumberTests {
         try cluster.change(.raiseEpoch(Self.first))
         try cluster.run { zip(writers, writes).allSatisfy { $0.outcomes[$1] != nil } }
         #expect(try lastRevision(follower.store) > Self.first.revision)
-    }
-
-    @Test("A cluster below version 14 takes no epoch, and does not wait for one")
-    func notUpgraded() throws {
-        var settings = TestCluster.settings(inSite: "east")
-        settings.version = .sites
-        let cluster = try TestCluster.ready(3, settings: settings)
-        try cluster.run { cluster.leadersTopology.profiles.count == 3 }
-        try cluster.expectRefusal(of: .changeTopology(.raiseEpoch(Self.first)), .notUpgraded, "version 14")
-        let leader = try cluster.awaitLeader()
-        leader.handle(.decided(Self.first), at: cluster.now)
-        try cluster.putAndWait("key", 1, on: leader)
     }
 }

@@ -46,7 +46,7 @@ private struct Survivor {
         defer { bench.store.close() }
         try bench.found()
         try bench.put(1)
-        try bench.apply(.raiseVersion(.sites))
+        try bench.apply(.raiseVersion(ClusterVersion(13)))
         try bench.store.flush()
         let put = SessionOperation(
             session: ApplyBench.session(3), sequenceNumber: SequenceNumber(50), mark: SequenceNumber(50),
@@ -196,7 +196,7 @@ struct PromotionOpeningTests {
         do {
             var bench = try StateBench(survivor.directory)
             defer { bench.store.close() }
-            try bench.apply(.raiseVersion(.sites), term: Term(3))
+            try bench.apply(.raiseVersion(ClusterVersion(13)), term: Term(3))
             try bench.store.flush()
         }
         let member = try FormerMember(

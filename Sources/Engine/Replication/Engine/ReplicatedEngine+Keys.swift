@@ -33,7 +33,8 @@ extension ReplicatedEngine {
         }
         guard let leader = try? await known.get() else { return nil }
         let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
-        return await caller.call(PeerContact(leader), [RaftNode.sampleCallCode], timeoutMilliseconds: Self.keyCallMilliseconds)
+        return await caller.call(
+            PeerContact(leader), MemberCall.keySamples.encoded(), timeoutMilliseconds: Self.keyCallMilliseconds)
     }
 
     /// Why objects must not come to depend on a key that this node has. Nil: a quorum has it, and no member denies having it.
@@ -41,7 +42,7 @@ extension ReplicatedEngine {
         let known = node.loop.submit { [node] in (node.replica.local.members, node.replica.local.core.configuration) }
         guard let (members, configuration) = try? await known.get() else { return "this node is stopping" }
         let caller = node.configuration.caller(node.identity, in: nil, on: node.loop)
-        let question = [RaftNode.keyCallCode] + Array(fingerprint.utf8)
+        let question = MemberCall.hasKey(fingerprint: fingerprint).encoded()
         let answers = await withTaskGroup(of: (NodeID, [UInt8]?).self) { group in
             for member in members where member.node != node.identity.node {
                 group.addTask {
@@ -51,40 +52,18 @@ extension ReplicatedEngine {
                     )
                 }
             }
-            var answers: [NodeID: [UInt8]] = [node.identity.node: [1]]
-            for await (member, answer) in group { answers[member] = answer }
+            var answers: [NodeID: KeyAnswer] = [node.identity.node: .has]
+            for await (member, answer) in group { answers[member] = answer.flatMap { try? KeyAnswer(decoding: $0) } }
             return answers
         }
-        if let lacking = configuration.members.first(where: { answers[$0] == [0] }) {
+        if let lacking = configuration.members.first(where: { answers[$0] == .lacks }) {
             return "node \(lacking.rawValue) lacks it. Add it to the keyring of every node"
         }
-        func isMajority(of voters: [NodeID]) -> Bool { voters.count { answers[$0] == [1] } > voters.count / 2 }
+        func isMajority(of voters: [NodeID]) -> Bool { voters.count { answers[$0] == .has } > voters.count / 2 }
         if isMajority(of: configuration.voters), !configuration.isJoint || isMajority(of: configuration.outgoingVoters) {
             return nil
         }
-        let silent = configuration.members.filter { answers[$0] != [1] }.map { "node \($0.rawValue)" }.joined(separator: ", ")
+        let silent = configuration.members.filter { answers[$0] != .has }.map { "node \($0.rawValue)" }.joined(separator: ", ")
         return "too few voters confirm that they have it. Start or upgrade \(silent)"
-    }
-}
-
-extension RaftNode {
-    /// The calls of a promotion begin with their layout version instead.
-    fileprivate static let keyCallCode: UInt8 = 128
-    fileprivate static let sampleCallCode: UInt8 = 130
-
-    /// Nil: it is another call, or this node manages no keys.
-    func answerKeyCall(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
-        if question == [Self.sampleCallCode] { return keySamples.withLock { $0 }.map { loop.makeSucceededFuture($0) } }
-        guard question.first == Self.keyCallCode, let hasKey = hasKey.withLock({ $0 }) else { return nil }
-        let promise = loop.makePromise(of: [UInt8].self)
-        // Closing the node waits for these tasks.
-        let isRunning = promotion.spawn { _ in
-            guard let isThere = await hasKey(String(decoding: question.dropFirst(), as: UTF8.self)) else {
-                return promise.fail(CancellationError())
-            }
-            promise.succeed([isThere ? 1 : 0])
-        }
-        if !isRunning { promise.fail(CancellationError()) }
-        return promise.futureResult
     }
 }

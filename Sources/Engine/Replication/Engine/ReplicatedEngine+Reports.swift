@@ -21,16 +21,16 @@ extension ReplicatedEngine {
 
     /// Of the other members that answer in time.
     package func reportsOfPeers(timeoutMilliseconds: Int64) async -> [[UInt8]] {
-        await callPeers([RaftNode.reportCallCode], timeoutMilliseconds, { _ in true }).compactMap { $0.answer }
+        await callPeers(.report, timeoutMilliseconds, { _ in true }).compactMap { $0.answer }
     }
 
     package func tracePeers(_ poll: [UInt8], timeoutMilliseconds: Int64, where isAsked: @Sendable (UInt64) -> Bool) async
         -> [PeerAnswer]
     {
-        await callPeers([RaftNode.traceCallCode] + poll, timeoutMilliseconds, isAsked)
+        await callPeers(.trace(poll: poll), timeoutMilliseconds, isAsked)
     }
 
-    private func callPeers(_ question: [UInt8], _ milliseconds: Int64, _ isAsked: @Sendable (UInt64) -> Bool) async
+    private func callPeers(_ call: MemberCall, _ milliseconds: Int64, _ isAsked: @Sendable (UInt64) -> Bool) async
         -> [PeerAnswer]
     {
         let known = node.loop.submit { [node] in node.replica.local.members }
@@ -39,7 +39,7 @@ extension ReplicatedEngine {
         return await withTaskGroup(of: PeerAnswer.self) { group in
             for member in members where member.node != node.identity.node && isAsked(member.node.rawValue) {
                 group.addTask {
-                    let answer = await caller.call(PeerContact(member), question, timeoutMilliseconds: milliseconds)
+                    let answer = await caller.call(PeerContact(member), call.encoded(), timeoutMilliseconds: milliseconds)
                     return (node: member.node.rawValue, answer: answer)
                 }
             }
@@ -47,25 +47,5 @@ extension ReplicatedEngine {
             for await answer in group { answers.append(answer) }
             return answers
         }
-    }
-}
-
-extension RaftNode {
-    fileprivate static let reportCallCode: UInt8 = 131
-    fileprivate static let traceCallCode: UInt8 = 132
-
-    /// Nil: it is another call, or this node makes no reports.
-    func answerReportCall(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
-        if question.first == Self.traceCallCode, let trace = ownTrace.withLock({ $0 }) {
-            return answerOffLoop { trace(Array(question.dropFirst())) }
-        }
-        guard question == [Self.reportCallCode], let report = ownReport.withLock({ $0 }) else { return nil }
-        return answerOffLoop(report)
-    }
-
-    private func answerOffLoop(_ answer: @escaping @Sendable () async -> [UInt8]) -> EventLoopFuture<[UInt8]> {
-        let promise = loop.makePromise(of: [UInt8].self)
-        if !promotion.spawn({ _ in promise.succeed(await answer()) }) { promise.fail(CancellationError()) }
-        return promise.futureResult
     }
 }

@@ -7,13 +7,11 @@ import NIOCore
 import PeerTransport
 import PromotionCore
 import Raft
-import ReplicaCore
+package import ReplicaCore
 import Synchronization
 
 /// How a cluster and the reimaged machines of its members learn of each other. `Encounter` decides what follows.
 extension RaftNode {
-    /// See "Calls" in docs/formats/peer-frames.md.
-    private static let probeCode: UInt8 = 129
     /// Many probes long, so that a slow link does not make the alert flap.
     private static let encounterMilliseconds: UInt64 = 30_000
     /// One is enough to alert, and peers must not fill the memory.
@@ -24,7 +22,7 @@ extension RaftNode {
     }
 
     /// The unrelated clusters that were met lately.
-    var strangers: [ClusterID] { encounters.withLock { Array(Self.recent($0).keys) } }
+    package var rivals: [ClusterID] { encounters.withLock { Self.recent($0).keys.sorted { $0.rawValue < $1.rawValue } } }
 
     private static func recent(_ encounters: [ClusterID: ClockReading]) -> [ClusterID: ClockReading] {
         encounters.filter { BootClock.now.milliseconds(since: $0.value) < encounterMilliseconds }
@@ -63,10 +61,7 @@ extension RaftNode {
     func answerStrayCall(from caller: PeerIdentity) -> [UInt8]? {
         meet(NodeID(caller.node), of: caller.cluster.map { ClusterID($0) })
         guard stopReason == nil, let cluster = replica.local.cluster else { return nil }
-        var answer = [Self.probeCode]
-        answer.appendLittleEndian(cluster.rawValue)
-        if yields(to: NodeID(caller.node)) { answer.appendLittleEndian(identity.incarnation.rawValue) }
-        return answer
+        return ProbeAnswer(cluster: cluster, yielding: yields(to: NodeID(caller.node)) ? identity.incarnation : nil).encoded()
     }
 
     /// Unlike the notices, it does not wait for members that hang, so it reaches an empty node within
@@ -80,23 +75,20 @@ extension RaftNode {
 
     /// Asks whether other disks have taken these members' places.
     func probe(_ members: [Member]) {
-        guard !members.isEmpty, stopReason == nil, replica.local.version >= .sites else { return }
+        guard !members.isEmpty, stopReason == nil else { return }
         let caller = configuration.caller(identity, in: replica.local.cluster, on: loop)
         let timeout = configuration.promotion.surveyMilliseconds
         for member in members {
             promotion.spawn { [self] promoter in
-                let answer = await caller.call(PeerContact(member), [Self.probeCode], timeoutMilliseconds: timeout)
-                var reader = BytesReader(answer ?? [])
-                guard (try? reader.readUInt8()) == Self.probeCode, let cluster = try? reader.readUInt64() else { return }
-                try? await loop.submit { [self] in meet(member.node, of: ClusterID(cluster)) }.get()
-                guard let incarnation = try? reader.readUInt64(), await promoter.isCurrent(),
-                    await promoter.onLoop({ $0.claims(member) }) == true, let own = await promoter.report(),
-                    let claimed = own.cluster
+                let bytes = await caller.call(PeerContact(member), MemberCall.probe.encoded(), timeoutMilliseconds: timeout)
+                guard let bytes, let answer = try? ProbeAnswer(decoding: bytes) else { return }
+                try? await loop.submit { [self] in meet(member.node, of: answer.cluster) }.get()
+                guard let incarnation = answer.yielding, await promoter.isCurrent(),
+                    await promoter.onLoop({ $0.claims(member) }) == true, let cluster = await promoter.report()?.cluster
                 else { return }
-                var claim = [Self.probeCode]
-                for number in [claimed.rawValue, own.node.rawValue] { claim.appendLittleEndian(number) }
-                let found = Member(NodeIdentity(member.node, Incarnation(incarnation)), address: member.address)
-                _ = await caller.call(PeerContact(found), claim, timeoutMilliseconds: timeout)
+                let demand = MemberCall.demandToYield(to: cluster, claimant: identity.node)
+                let found = Member(NodeIdentity(member.node, incarnation), address: member.address)
+                _ = await caller.call(PeerContact(found), demand.encoded(), timeoutMilliseconds: timeout)
             }
         }
     }
@@ -112,12 +104,11 @@ extension RaftNode {
             && memberReport().yields(to: claimant, genesis: replica.local.genesis, restore: replica.local.restore)
     }
 
-    /// Nil: it is another call. The fence stays as it is, because the epochs of unrelated clusters must never meet.
-    func answerClaim(_ question: [UInt8]) -> EventLoopFuture<[UInt8]>? {
-        var reader = BytesReader(question)
-        guard (try? reader.readUInt8()) == Self.probeCode, let cluster = try? ClusterID(reader.readUInt64()),
-            let claimant = try? NodeID(reader.readUInt64()), strangers.contains(cluster)
-        else { return nil }
+    /// The fence stays as it is, because the epochs of unrelated clusters must never meet.
+    ///
+    /// - Returns: false if this node has not met that cluster.
+    func considerYielding(to cluster: ClusterID, _ claimant: NodeID) -> Bool {
+        guard rivals.contains(cluster) else { return false }
         promotion.spawn { promoter in
             // The pause leaves the other members a quorum to confirm their states too.
             guard await promoter.isCurrent(),
@@ -129,7 +120,7 @@ extension RaftNode {
                 return nil
             }
         }
-        return loop.makeSucceededFuture([Self.probeCode])
+        return true
     }
 }
 

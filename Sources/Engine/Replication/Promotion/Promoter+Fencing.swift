@@ -22,11 +22,6 @@ extension Promoter {
         }
         await exclusively { own in
             guard let next = own.reaction(hearing: heard, start: start) else { return nil }
-            if case .superseded(let winner) = next.standing,
-                let cause = heard.first(where: { $0.successions.last?.successor == winner })
-            {
-                node.promotion.values.withLock { $0.supersedingNews = cause }
-            }
             try await adopt(next, own)
             return nil
         }
@@ -47,7 +42,7 @@ extension Promoter {
     }
 
     func inquire(of member: NodeID) async {
-        guard let own = await report(), own.version >= .sites else { return }
+        guard let own = await report() else { return }
         // A follower leaves this to its leader. While it catches up, it may not know yet that the other cluster was abandoned.
         guard own.leader == nil || own.leader == own.node else { return }
         await heed(await survey(own.members.filter { $0.node == member }).map(\.news))
@@ -67,26 +62,8 @@ extension Promoter {
             }
             guard case let (own, audience)?? = round else { return .idle }
             await heed([])
-            let news = own.news(relaying: node.promotion.values.withLock { $0.supersedingNews })
-            let reports = await survey(audience, telling: news) { await heed([$0.news]) }
-            await noteRivals(reports, among: audience)
+            _ = await survey(audience, telling: own.news) { await heed([$0.news]) }
             return .idle
-        }
-    }
-
-    private func noteRivals(_ reports: [MemberReport], among audience: [Member]) async {
-        guard let own = await report() else { return }
-        node.promotion.values.withLock { values in
-            values.rivals = values.rivals.filter { rival in own.isRunning && audience.contains { $0.node == rival.key } }
-        }
-        for other in reports {
-            let rival = own.isRival(of: other) ? other.cluster : nil
-            if let rival, !node.rivals.contains(rival) {
-                node.logger.critical(
-                    "Another site runs as a separate cluster, and both accept writes: keep one, and rejoin or replace the nodes of the other",
-                    metadata: ["cluster": "\(rival)", "node": "\(other.node)"])
-            }
-            node.promotion.values.withLock { $0.rivals[other.node] = rival }
         }
     }
 
@@ -128,43 +105,22 @@ extension Promoter {
     /// The stores may be all that two sites can both reach.
     private var storeNoticeWorker: Worker {
         let period = Duration.milliseconds(settings.storeNoticeMilliseconds)
-        let first = (posted: Set<SuccessionNotice>(), served: Mandate?.none, due: engine.workers.clock.now)
+        let first = (served: Mandate?.none, due: engine.workers.clock.now)
         return Worker("fence-stores", WorkerSchedule(every: min(noticePeriod, period)), state: first) { round, context in
             // A new mandate ends the wait, because the other cluster may accept writes until it is in the stores.
             guard node.fence.served != round.served || context.clock.now >= round.due else { return .notDue }
             round.served = node.fence.served
-            await exchangeNoticesThroughStores(&round.posted)
+            await exchangeMandatesThroughStores()
             round.due = context.clock.now + period
             return .idle
         }
     }
 
-    private func exchangeNoticesThroughStores(_ posted: inout Set<SuccessionNotice>) async {
-        guard let own = await report(), let cluster = own.cluster, own.version >= .sites,
+    private func exchangeMandatesThroughStores() async {
+        guard let own = await report(), let cluster = own.cluster,
             let family = await onLoop({ $0.replica.local.topology.family(of: cluster) })
         else { return }
-        // Mandates are written before notices and read after them, so a node that a notice stops knows its epoch.
-        let notice = own.isRunning && own.heedsNoticesWithoutEpoch ? await engine.outside.notice(about: "\(cluster)") : nil
         let keys = await engine.outside.exchangeMandates(own.news.fence.served?.key, family: "\(family)")
         if let highest = keys.compactMap({ Mandate(key: $0) }).max() { await heed([News(Fence(served: highest))]) }
-        if let successor = notice.flatMap({ UInt64($0.successor) }) { await heed(storedSuccessor: ClusterID(successor)) }
-        guard node.promotion.standing.stopReason(in: cluster) == nil else { return }
-        let due =
-            own.notices.map {
-                SuccessionNotice(
-                    predecessor: "\($0.predecessor)", successor: "\(cluster)", forkIndex: $0.fork.index.rawValue)
-            } + own.ignored.map { SuccessionNotice(predecessor: "\(cluster)", successor: "\($0)", forkIndex: nil) }
-        // The newest first, so that a reader of an older one can tell whether it comes from a cluster that it has abandoned.
-        for notice in due.reversed() where !posted.contains(notice) {
-            if await engine.outside.post(notice) { posted.insert(notice) }
-        }
-    }
-
-    private func heed(storedSuccessor successor: ClusterID) async {
-        await exclusively { own in
-            guard let standing = own.reaction(toStoredSuccessor: successor) else { return nil }
-            try await adopt(Stance(standing, fence: own.fence, ignored: own.ignored), own)
-            return nil
-        }
     }
 }

@@ -20,8 +20,6 @@ extension Promoter {
 
     func answer(_ question: PromotionCall) async -> PromotionAnswer {
         switch question {
-        case .survey: break
-        case .announce(let notices): await heed([News(successions: notices)])
         case .exchange(let news):
             // A mere question must not lead to further calls.
             if news != News() { await heed([news]) }
@@ -246,7 +244,10 @@ extension Promoter {
 
     /// The old cluster may be running, remove the survivors as failed machines, and then delete what they need.
     private func claimOutsideBodies(for succession: Succession) async throws {
-        let isCovered = await onLoop { $0.replica.local.needsClaim(toRemove: succession.founder) }
+        // A cluster that still runs a release before 1.0.0 claims nothing when it removes a member.
+        let isCovered = await onLoop {
+            $0.replica.local.version >= .oldestServed && $0.replica.local.needsClaim(toRemove: succession.founder)
+        }
         if isCovered == true, succession.committed == succession.fork.index { return }
         // The old cluster may or may not have committed the log's tail.
         let (copy, state) = try await replayOnCopy(through: succession.fork.index)

@@ -56,14 +56,8 @@ struct Promoter: Sendable {
             }
             guard case .freeze(let nodes) = promotion.step else {
                 let outcome = PromotionOutcome(.underWay, promotion, loss: rehearsed?.loss, ageMilliseconds: age)
-                do throws(PromotionRefusal) {
-                    let step: PromotionCall.Step = skipsClaim ? .foundWithoutClaim : .found
-                    _ = try await ask(founder.node, to: step, promotion, reports, keeping: outcome.lastIndex)
-                } catch {
-                    // A release without epochs hangs up on that step, and takes no claim in the other.
-                    guard skipsClaim, founder.version < .epochs, error == .busy(founder.node) else { throw error }
-                    _ = try await ask(founder.node, to: .found, promotion, reports, keeping: outcome.lastIndex)
-                }
+                let step: PromotionCall.Step = skipsClaim ? .foundWithoutClaim : .found
+                _ = try await ask(founder.node, to: step, promotion, reports, keeping: outcome.lastIndex)
                 return outcome
             }
             for node in nodes { _ = try await ask(node, to: .freeze, promotion, reports) }
@@ -156,15 +150,10 @@ extension RaftNode {
 }
 
 extension PeerCaller {
-    /// A release without epochs gets only the successions.
     func exchange(_ news: News, with peer: PeerContact, timeoutMilliseconds: Int64) async -> MemberReport? {
-        let earlier: PromotionCall = news.successions.isEmpty ? .survey : .announce(news.successions)
-        let bytes = await call(
-            peer, PromotionCall.exchange(news).encoded(), or: earlier.encoded(), timeoutMilliseconds: timeoutMilliseconds)
-        guard let bytes, let answer = try? PromotionAnswer(decoding: bytes) else { return nil }
-        // It has hung up for another reason, and this report lacks its epoch.
-        if case .report(let report) = answer, report.version >= .epochs { return nil }
-        return answer.report
+        let bytes = await call(peer, PromotionCall.exchange(news).encoded(), timeoutMilliseconds: timeoutMilliseconds)
+        guard let bytes, case .fullReport(let report)? = try? PromotionAnswer(decoding: bytes) else { return nil }
+        return report
     }
 }
 
@@ -209,14 +198,7 @@ extension ReplicatedEngine {
         let promoter = Promoter(engine: self)
         node.promotion.values.withLock { $0.promoter = promoter }
         _ = await promoter.onLoop { node in
-            node.transport.answerCall = { [weak node, state = node.promotion, loop = node.loop] bytes in
-                guard let question = try? PromotionCall(decoding: bytes) else {
-                    return node?.answerClaim(bytes) ?? node?.answerKeyCall(bytes) ?? node?.answerReportCall(bytes)
-                }
-                let promise = loop.makePromise(of: [UInt8].self)
-                if !state.spawn({ promise.succeed(await $0.answer(question).encoded()) }) { promise.fail(CancellationError()) }
-                return promise.futureResult
-            }
+            node.transport.answerCall = { [weak node] in node?.answerCall($0) }
         }
         workers.start(promoter.workers)
     }

@@ -1,6 +1,6 @@
 package import PromotionCore
 import Raft
-package import ReplicaCore
+import ReplicaCore
 import Synchronization
 
 /// What a node shares with its `Promoter`, on any thread.
@@ -15,10 +15,6 @@ final class PromotionState: Sendable {
         var isBusy = false
         /// Members that are being asked which cluster they have gone to.
         var suspects: Set<NodeID> = []
-        /// The cluster of each former member that was last seen in a rival.
-        var rivals: [NodeID: ClusterID] = [:]
-        /// What has superseded this node, which it passes on for as long as it runs.
-        var supersedingNews: News?
     }
 
     let values: Mutex<Values>
@@ -64,11 +60,6 @@ final class PromotionState: Sendable {
 
 extension RaftNode {
     package var fence: Fence { promotion.stance.fence }
-
-    /// See `MemberReport.isRival`.
-    package var rivals: [ClusterID] {
-        promotion.values.withLock { Set($0.rivals.values) }.union(strangers).sorted { $0.rawValue < $1.rawValue }
-    }
 }
 
 /// The waits of promotion and fencing, in milliseconds.

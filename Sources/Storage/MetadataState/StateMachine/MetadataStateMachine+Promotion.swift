@@ -12,7 +12,7 @@ extension MetadataStateMachine {
     ///   - milliseconds: the time, UTC.
     ///   - committed: an index that the old cluster is known to have committed.
     ///   - lacking: the bodies of which this node has no file. They count as lost until a member brings them.
-    ///   - first: the index and the revision that follow from the epoch. Nil below `ClusterVersion.epochs`.
+    ///   - first: the index and the revision that follow from the epoch. Nil if the decision has none.
     /// - Precondition: no batch is in progress.
     package mutating func promote(
         as lineage: OutsideID, at milliseconds: UInt64, committed: UInt64, lacking: [BodyID],

@@ -11,7 +11,7 @@ extension SearchedDisk {
         var report = MemberReport(identity, cluster: cluster)
         (report.stance, report.members) = (stance, view?.members ?? stance.standing.survivors)
         guard let state, let view else { return report }
-        (report.version, report.applied, report.configuration) = (.epochs, view.index, view.configuration)
+        (report.applied, report.configuration) = (view.index, view.configuration)
         report.end = LogEnd(term: Genesis.term, index: state.index)
         report.isChangingMembers = state.configuration != view.configuration
         report.describe(view.topology, genesis: view.genesis)
@@ -29,7 +29,7 @@ extension SearchedDisk {
         case .founding(let made):
             guard let state else { preconditionFailure("a founder without a state") }
             var old = ReplicatedState()
-            (old.genesis, old.topology, old.version) = (state.genesis, state.topology, .epochs)
+            (old.genesis, old.topology) = (state.genesis, state.topology)
             (old.configuration, old.members, old.applied) = (state.configuration, state.members, state.index)
             let learners = made.survivors.map(\.node).filter { $0 != made.founder }
             let genesis = Genesis(

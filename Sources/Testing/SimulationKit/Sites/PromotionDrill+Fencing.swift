@@ -39,7 +39,7 @@ extension PromotionDrill {
         }
         if node.isSuperseded { node.knowsSuccessor = true }
         guard let sender, machine(sender.node).home === chosen, node.isUp else { return }
-        if sender.isRunning, sender.version >= .epochs, !sender.isTentative, sender.pendingEpoch == nil {
+        if sender.isRunning, sender.version >= .oldestServed, !sender.isTentative, sender.pendingEpoch == nil {
             node.knowsSuccessor = true
         }
     }
@@ -69,8 +69,8 @@ extension PromotionDrill {
         for node in cluster.nodes { node.knowsSuccessor = false }
         let voters = cluster.sites.voters.filter { $0.condition == .serves }
         let named = (random.chance(1, in: 2) ? voters : [random.pick(voters)]).map(\.id)
-        // A node cannot resume by itself if it is down, or was halted before it had replayed its log.
-        for node in cluster.healthyMembers where named.contains(node.id) || node.version < .epochs {
+        // A node may not resume by itself if it is down, or was halted before it had replayed its log.
+        for node in cluster.healthyMembers where named.contains(node.id) || node.version < .oldestServed {
             try reinstate(node.id, abandoning: other.genesis?.cluster)
         }
         try old.resume {
