@@ -77,18 +77,17 @@ struct EpochNumberTests {
         #expect(east.machine.topology.epoch == Self.first && east.machine.topology.origin == ClusterID(77))
     }
 
-    @Test("Below version 14, the epoch leaves no trace in the state")
-    func olderCluster() throws {
-        let (with, without) = try (promoted(Self.first, at: ClusterVersion(13)), promoted(.zero, at: ClusterVersion(13)))
-        #expect(with.index == without.index && with.machine.topology == without.machine.topology)
-        #expect(with.machine.topology.encode().first == 1)
-        #expect(try lastRevision(with.store) == lastRevision(without.store))
+    @Test("The successor of an older state begins with its epoch too", arguments: [1, 8, 13] as [UInt32])
+    func olderState(version: UInt32) throws {
+        let bench = try promoted(Self.first, at: ClusterVersion(version))
+        #expect(bench.machine.state.version == .oldestServed && bench.machine.topology.epoch == Self.first)
+        #expect(try lastRevision(bench.store) >= Self.first.revision)
     }
 
     @Test("Only a higher epoch lifts the revisions, and only as far as it or the clock says")
     func raising() throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.epochs))
+        try bench.apply(.raiseVersion(.oldestServed))
         func raise(_ epoch: Epoch, at time: UInt64) throws -> UInt64 {
             try bench.apply(.topology(TopologyUpdate([.raiseEpoch(epoch)], at: time)))
             try bench.reload()
