@@ -61,7 +61,7 @@ final class ElectedEngine: CoordinatedEngine, LeaderLink {
     var leaderLink: (any LeaderLink)? { self }
     var appliedIndex: UInt64? { publication.appliedIndex }
 
-    func canStore(_ feature: StoredFeature) -> Bool { true }
+    func runs(_ version: ClusterVersion) -> Bool { true }
     var isCutOff: Bool { false }
     func viewAtHand(_ options: ReadOptions) throws(EngineError) -> EngineView? { try publication.view() }
 
@@ -83,7 +83,6 @@ final class ElectedEngine: CoordinatedEngine, LeaderLink {
     func directory() async -> MemberDirectory? { nil }
 
     var leaderTerm: UInt64 { election.state.withLock { $0.term } }
-    var expectsCoordination: Bool { true }
 
     func indexAppliedByAll() async -> UInt64 { election.state.withLock { $0.appliedByAll } }
 

@@ -46,8 +46,8 @@ package protocol ObjectEngine: Sendable {
     var accessRecords: AccessRecords { get }
     /// That of the newest state that is here (`AccessRecords.stateID`): for who keeps things by their position in the log.
     var stateID: UInt64 { get }
-    /// False while a member of the cluster may run a release that lacks it. Never suspends nor blocks.
-    func canStore(_ feature: StoredFeature) -> Bool
+    /// Whether this node has applied the entry that raises the cluster to that version. Never suspends nor blocks.
+    func runs(_ version: ClusterVersion) -> Bool
 
     /// The node cannot reach a quorum, so streams of changes should end.
     var isCutOff: Bool { get }

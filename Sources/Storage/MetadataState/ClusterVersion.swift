@@ -52,6 +52,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let lastBackup = ClusterVersion(14)
     /// Checks for empty prefixes, new attributes in versioned buckets, and entity tags of 64 digits.
     package static let storeCalls = ClusterVersion(14)
+    /// That of release 1.0.0. A node replays the entries of older versions, but serves only from this one on.
+    package static let oldestServed = ClusterVersion(14)
     /// The rules of release 1.1.0 that replace unsafe defaults.
     package static let safeDefaults = ClusterVersion(15)
     /// What this build knows.

@@ -27,7 +27,7 @@ extension TestEngine {
     func getBucketTags(_ bucket: BucketReference, read: ReadOptions) async throws(EngineError) -> [ResourceTag] {
         try await real.getBucketTags(bucket, read: read)
     }
-    func canStore(_ feature: StoredFeature) -> Bool { real.canStore(feature) }
+    func runs(_ version: ClusterVersion) -> Bool { real.runs(version) }
     var isCutOff: Bool { real.isCutOff }
 
     func probe(

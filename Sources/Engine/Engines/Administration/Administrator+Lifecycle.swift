@@ -6,7 +6,6 @@ extension Administrator {
     private static let stepRecordCount: UInt64 = 2000
 
     package func pauseLifecycle(_ isPaused: Bool) async throws(AdministrationError) {
-        try await require(.controls)
         try await write(PauseLifecycle(isPaused))
     }
 
@@ -16,7 +15,6 @@ extension Administrator {
         guard max(confirmed, now) - min(confirmed, now) <= LifecycleWorker.clockGapMillisecondsMax else {
             throw .clockDiffers(now: now)
         }
-        try await require(.controls)
         try await forwarding { () async throws(EngineError) in try await engine.confirmClock() }
     }
 

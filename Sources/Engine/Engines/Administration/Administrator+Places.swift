@@ -61,10 +61,9 @@ extension Administrator {
         {
             throw .storeFailedCheck(name, failure)
         }
-        if let name = command.place?.store { try requireConfigured(name) }
-        try await forwarding { () async throws(EngineError) in
-            guard try await engine.hasOutsideStores() else { throw .olderMembers }
-            if let name = command.place?.store { _ = try await engine.verifiedStore(name, afresh: true) }
+        if let name = command.place?.store {
+            try requireConfigured(name)
+            _ = try await forwarding { () async throws(EngineError) in try await engine.verifiedStore(name, afresh: true) }
         }
         guard let bucket = command.bucket else {
             try await write(OutsideChange.placeDefault(target))
@@ -102,10 +101,6 @@ extension Administrator {
         while true {
             let old = try await ownPlace(of: bucket)
             guard condition(old) else { return false }
-            guard engine.canStore(.amendments) else {
-                try await write(OutsideChange.place(bucket: bucket, place, move: move, from: source))
-                return true
-            }
             let change = OutsideChange.amendPlace(bucket: bucket, place, move: move, from: source, expected: old)
             if try await write(change) == 1 { return true }
         }

@@ -4,11 +4,7 @@ package import MetadataState
 extension Administrator {
     /// Changes some or all limits of a quota. The state machine merges them, so concurrent changes of other limits survive.
     package func changeQuota(_ request: SetQuota) async throws(AdministrationError) {
-        try await require(.controls)
-        if engine.canStore(.amendments) { return try await write(request) }
-        // Older members can only replace a whole quota, so the last writer wins until they are upgraded.
-        let old = try await read { reader throws(MetadataReadError) in try reader.quota(request.scope, request.name) }
-        try await write(SetQuota(request.scope, request.name, quota: request.applied(to: old?.quota)))
+        try await write(request)
     }
 }
 

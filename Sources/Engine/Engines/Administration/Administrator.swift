@@ -27,12 +27,6 @@ package struct Administrator: Sendable {
     func write<Request: WriteRequest>(_ request: Request) async throws(AdministrationError) -> Request.Reply {
         do throws(EngineError) { return try await engine.write(request) } catch { throw .engine(error) }
     }
-
-    /// Throws unless all members know the feature. It catches up first, because a node that lags may have missed an upgrade.
-    func require(_ feature: StoredFeature) async throws(AdministrationError) {
-        _ = try await forwarding { () async throws(EngineError) in try await engine.awaitRead(.linearizable) }
-        guard engine.canStore(feature) else { throw .engine(.olderMembers) }
-    }
 }
 
 extension MetadataReader<RocksDBSnapshot> {

@@ -21,7 +21,7 @@ package final class CallerChecks: Sendable {
     /// - Parameter caller: one that this node accepts.
     /// - Returns: false if the leader refuses the caller or does not answer. The log must then decide.
     package func leaderAccepts(_ caller: LeaseReference) async -> Bool {
-        guard !engine.isInCharge, engine.canStore(.accessQuestions), let link = engine.leaderLink else { return false }
+        guard !engine.isInCharge, engine.runs(.safeDefaults), let link = engine.leaderLink else { return false }
         // Usually both have the same records, and one short question serves all callers.
         let version = await versions.times(of: [caller]) { callers in
             let version = await link.ask(LeaseQuestion(callers: []))?.times.first

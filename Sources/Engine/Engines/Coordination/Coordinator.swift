@@ -21,8 +21,7 @@ package final class Coordinator: Sendable {
     package func releasedBodies(
         of bucket: BucketReference, after id: UInt64, countMax: Int
     ) async throws(EngineError) -> (bodies: [ReleasedBody], queueLength: UInt64) {
-        try await engine.requireCoordination()
-        return try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
+        try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
             try reader.metadata.releasedBodies(
                 of: bucket.name, account: try reader.bucket(bucket).owner.canonicalID, after: id, countMax: countMax)
         }

@@ -4,8 +4,6 @@ package import MetadataState
 package protocol LeaderLink: Sendable {
     /// Changes with every election.
     var leaderTerm: UInt64 { get }
-    /// Below `ClusterVersion.coordination`: whether no member seems to keep the leader from raising the version.
-    var expectsCoordination: Bool { get }
 
     /// An index that every member has applied; 0 while one of them has not said how far it is.
     func indexAppliedByAll() async -> UInt64

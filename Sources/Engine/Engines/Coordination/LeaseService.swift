@@ -37,13 +37,13 @@ package final class LeaseService: Sendable {
 
     /// Each lease that still exists then lasts for at least its time to live, counted from the start of this call.
     package func keepAlive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
-        try await check(leases)
+        try check(leases)
         renewals.add(leases.count, ordering: .relaxed)
         return try await times(of: leases, renews: true)
     }
 
     package func timeToLive(_ leases: [LeaseReference]) async throws(EngineError) -> [LeaseTime] {
-        try await check(leases)
+        try check(leases)
         return try await times(of: leases, renews: false)
     }
 
@@ -59,11 +59,10 @@ package final class LeaseService: Sendable {
         }
     }
 
-    private func check(_ leases: [LeaseReference]) async throws(EngineError) {
+    private func check(_ leases: [LeaseReference]) throws(EngineError) {
         guard leases.count <= LeaseQuestion.countMax else {
             throw EngineError(.invalidArgument, "a call can name at most \(LeaseQuestion.countMax) leases")
         }
-        if !engine.canStore(.coordination) { try await engine.requireCoordination() }
     }
 
     private func ask(_ question: LeaseQuestion) async -> LeaseQueue.Outcome {
@@ -108,7 +107,6 @@ package final class LeaseService: Sendable {
         }
         // One entry deletes a limited number of objects, so some of the overdue leases may be left.
         guard confirmation.expired.count > 1, var partial = found?.answer else { return found?.answer }
-        guard engine.canStore(.userLeases) else { return await answer(question) }
         let doubtful = Set(confirmation.expired.dropFirst())
         for (place, lease) in question.leases.enumerated() where doubtful.contains(lease.id) {
             partial.times[place] = .undecided
@@ -140,7 +138,7 @@ package final class LeaseService: Sendable {
 
     private func hasLeases() async throws(EngineError) -> Bool {
         let index = engine.publication.appliedIndex
-        guard engine.canStore(.coordination), index != idleIndex.withLock({ $0 }) else { return false }
+        guard index != idleIndex.withLock({ $0 }) else { return false }
         let hasLeases = try await engine.read(.eventual) { reader throws(MetadataReadError) in
             try reader.metadata.coordination()?.leaseCount ?? 0 > 0
         }

@@ -25,7 +25,6 @@ package struct MetadataUpkeep: Sendable {
 
     private var externalCensus: Worker {
         Worker("external-census", WorkerSchedule(every: .seconds(1), on: .leader), unit: "pages") { context in
-            guard engine.canStore(.coordination) else { return .idle }
             let state = try await engine.read(.eventual) { reader throws(MetadataReadError) in
                 try reader.metadata.coordination()
             }
@@ -40,7 +39,7 @@ package struct MetadataUpkeep: Sendable {
         Worker("part-tasks", WorkerSchedule(every: .seconds(1), on: .leader), unit: "pages", state: PartCursor()) {
             cursor, context in
             let (index, last) = (engine.publication.appliedIndex, cursor.last.take())
-            guard engine.canStore(.partLists), index != cursor.idleIndex else { return .idle }
+            guard index != cursor.idleIndex else { return .idle }
             let tasks = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
                 try reader.metadata.partTasks(after: last)
             }
@@ -59,7 +58,6 @@ package struct MetadataUpkeep: Sendable {
     private var manifestLinks: Worker {
         let schedule = WorkerSchedule(every: .seconds(10), on: .leader)
         return Worker("manifest-links", schedule, unit: "pages", state: [UInt8]?.none) { next, context in
-            guard engine.canStore(.partLists) else { return .idle }
             let key = next ?? KeySchema.firstManifest
             let found = try await engine.scan(.eventual) { reader throws(MetadataReadError) in
                 try reader.metadata.unlistedManifest(from: key)
@@ -99,7 +97,7 @@ package struct MetadataUpkeep: Sendable {
     }
 
     private func beginCensus(_ cursor: inout CensusCursor) async throws(EngineError) -> Worker.Next {
-        guard engine.canStore(.allowances), engine.publication.appliedIndex != cursor.idleIndex else { return .idle }
+        guard engine.publication.appliedIndex != cursor.idleIndex else { return .idle }
         let (view, due) = try await engine.scan(.eventual) {
             reader throws(MetadataReadError) -> (EngineView, [MetadataCensus]) in
             do throws(MetadataStoreFailure) {
@@ -114,7 +112,6 @@ package struct MetadataUpkeep: Sendable {
         let schedule = WorkerSchedule(every: RequestSweep.period, on: .leader, retry: Duration.seconds(5)...RequestSweep.period)
         let origin = engine.workers.clock.now
         return Worker("request-expiry", schedule, unit: "requests", state: RequestSweep()) { sweep, context in
-            guard engine.canStore(.coordination) else { return .idle }
             let start = origin.duration(to: context.clock.now)
             let (count, next) = try await forgetRequests(from: sweep.key, pageCount: sweep.pageCount)
             context.advance(by: count)

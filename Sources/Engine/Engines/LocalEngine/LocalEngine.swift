@@ -130,7 +130,7 @@ package final class LocalEngine: CoordinatedEngine {
     package var hasOneClock: Bool { true }
     package var leaderLink: (any LeaderLink)? { nil }
 
-    package func canStore(_ feature: StoredFeature) -> Bool { true }
+    package func runs(_ version: ClusterVersion) -> Bool { true }
     package var isCutOff: Bool { false }
 
     // MARK: Stopping

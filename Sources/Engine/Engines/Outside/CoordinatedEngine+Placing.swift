@@ -20,8 +20,7 @@ extension CoordinatedEngine {
     }
 
     private func storeName(for body: NewBody) async throws(EngineError) -> String? {
-        // Older releases accept every class, so it has no effect until the last member is upgraded.
-        if let name = body.storageClass.flatMap(outside.storeName(ofClass:)), try await hasOutsideStores() { return name }
+        if let name = body.storageClass.flatMap(outside.storeName(ofClass:)) { return name }
         if try publication.view().outside == nil { return nil }
         let place = try await read(.eventual) { reader throws(MetadataReadError) -> BodyPlace in
             guard let bucket = try reader.bucket(named: body.bucket) else { return .local }
@@ -66,16 +65,8 @@ extension CoordinatedEngine {
 
     /// The marker comes first, so that the state never has an id without one. If nodes race, the first entry decides.
     private func register(_ store: WatchedStore) async throws(EngineError) {
-        guard try await hasOutsideStores() else { throw .olderMembers }
         guard try await view(.linearizable).outside?[store: store.name] == nil else { return }
         try await OutsideMarker.put(store.proposedID, in: store, named: store.name)
         try await prepareWrite(.register(store: store.name, id: store.proposedID, lineage: .random()))
-    }
-
-    /// Like `canStore(.outsideStores)`, but not false just because this node is behind or the cluster has only now started.
-    package func hasOutsideStores() async throws(EngineError) -> Bool {
-        if canStore(.outsideStores) { return true }
-        _ = try await awaitRead(.linearizable)
-        return try await hasCoordination() && canStore(.outsideStores)
     }
 }

@@ -21,9 +21,7 @@ extension CoordinatedEngine {
     /// Before an upload.
     func requireSharedBucket(_ store: WatchedStore) async throws(EngineError) {
         try await outside.verifyStamp(of: store)
-        guard leaderLink != nil, canStore(.storeEvidence), try record(of: store)?.stamp != nil else {
-            return
-        }
+        guard leaderLink != nil, try record(of: store)?.stamp != nil else { return }
         let task = store.introduction.withLock { introduction in
             let task = introduction.task ?? Task { await introduce(store) }
             introduction.task = task
@@ -34,7 +32,6 @@ extension CoordinatedEngine {
 
     /// Makes this node's bucket the cluster's, although it lacks the current stamp.
     package func confirmBucket(of name: String) async throws(EngineError) {
-        guard canStore(.storeEvidence) else { throw .olderMembers }
         guard try await renewStamp(in: outside.store(named: name), isForced: true) else {
             throw EngineError(.preconditionFailed, "another node has just stamped its own bucket; try again")
         }
@@ -44,11 +41,7 @@ extension CoordinatedEngine {
         let schedule = WorkerSchedule(every: Self.stampPollPause, delay: Self.stampPollPause)
         return Worker("outside-stamp/\(name)", schedule, state: LastStamp?.none) { [self] last, context in
             let store = try outside.store(named: name)
-            // Older members could not apply a note, so it is left to a later round of the collector.
-            if !canStore(.storeEvidence) { store.unnotedClaims.withLock { $0.removeAll() } }
-            guard canStore(.storeEvidence),
-                let state = try? publication.view().outside, let counts = state[store: name]
-            else { return .idle }
+            guard let state = try? publication.view().outside, let counts = state[store: name] else { return .idle }
             let record = state.lineages[store: name]
             // A copy of a bucket that is being written to is soon outdated.
             let pause = last?.counts == counts ? period : min(period, .seconds(60))

@@ -29,8 +29,6 @@ package final class OutsideCollector: Sendable {
     private let engine: any CoordinatedEngine
     private let logger: Logger
     private let counted = Mutex<[String: Figures]>([:])
-    /// Stores whose next round is confirmed, while the cluster's version is too old to log that.
-    private let confirmedHere = Mutex<Set<String>>([])
 
     /// By the name of the store.
     package var figures: [String: Figures] { counted.withLock { $0 } }
@@ -58,9 +56,8 @@ package final class OutsideCollector: Sendable {
                 standBy(&rounds, in: store.name)
                 return .idle
             }
-            let isUnlimited = confirmedHere.withLock { $0.remove(store.name) != nil }
             let (confirmed, now) = (state.lineages[store: store.name].confirmedRound, context.clock.now)
-            if exchange(&rounds.confirmed, with: confirmed) != confirmed || isUnlimited { rounds.next?.time = now }
+            if exchange(&rounds.confirmed, with: confirmed) != confirmed { rounds.next?.time = now }
             let owed = state.lineages[store: store.name].owedClaims
             if exchange(&rounds.owed, with: owed) != owed, !owed.isEmpty { rounds.next?.time = now }
             // A new lineage gets its owner's claim at once.
@@ -75,7 +72,7 @@ package final class OutsideCollector: Sendable {
             let duringRound = Task.detached { [self] in
                 while (try? await Task.sleep(for: retryDelay)) != nil { await putRunningKey(in: store.name) }
             }
-            let isDone = await collect(store, state.lineage, limit: isUnlimited ? .lifted : DeletionLimit(), context)
+            let isDone = await collect(store, state.lineage, context)
             duringRound.cancel()
             // Only then is a recent horizon key certain. In a full store, a round that needs confirmation ends without one.
             if isDone, context.clock.now < now + retryDelay, let last = figures[store.name], !last.isStopped,
@@ -100,11 +97,10 @@ package final class OutsideCollector: Sendable {
     }
 
     private func standBy(_ rounds: inout Rounds, in store: String) {
-        confirmedHere.withLock { _ = $0.remove(store) }
         if rounds.next.take() != nil { record(CollectionRound.Report(), of: store) }
     }
 
-    private func collect(_ store: OutsideSettings.Store, _ lineage: OutsideID, limit: DeletionLimit, _ context: WorkerContext)
+    private func collect(_ store: OutsideSettings.Store, _ lineage: OutsideID, _ context: WorkerContext)
         async -> Bool
     {
         let (passed, day) = (engine.passedMilliseconds, settings.day)
@@ -115,7 +111,7 @@ package final class OutsideCollector: Sendable {
                 store: store.name, lineage: lineage, keepMilliseconds: UInt64(store.keepDays) * day.milliseconds,
                 passed: passed,
                 appliedByAll: await engine.leaderLink?.indexAppliedByAll() ?? .max, token: .random(in: 0...UInt64.max),
-                now: engine.time.now, notesClaims: engine.canStore(.storeEvidence), limit: limit)
+                now: engine.time.now)
             let report = try await complete(round, in: store.name)
             record(report, of: store.name)
             context.advance(by: report.deletedCount)
@@ -289,10 +285,6 @@ package final class OutsideCollector: Sendable {
     package func confirmDeletion(in store: String) async throws(EngineError) {
         guard let state = try await engine.view(.linearizable).outside, state[store: store] != nil else {
             throw EngineError(.preconditionFailed, "the cluster has never used the outside store \(store)")
-        }
-        guard engine.canStore(.storeEvidence) else {
-            guard engine.isInCharge else { throw EngineError(.preconditionFailed, "before cluster version 14, ask the leader") }
-            return confirmedHere.withLock { _ = $0.insert(store) }
         }
         try await commit(DeletionLimit.confirmation(in: store, lineage: state.lineage))
     }

@@ -22,7 +22,7 @@ extension BucketRewind {
         let info = found.info
         var checks = [check]
         // If the old version went meanwhile, its owner may have freed the bytes that the description names.
-        if info.isExternal, engine.canStore(.coordination) {
+        if info.isExternal {
             checks.append(ReadObject(bucket: bucket, key: key, withBody: false, versionID: info.versionID).change)
         }
         guard info.parts.isEmpty else { return try await upload(key, info, found.body, after: checks) }

@@ -150,7 +150,7 @@ extension CoordinatedEngine {
             reader, partial throws(MetadataReadError) in
             try reader.metadata.findVersion(
                 request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now,
-                isUpgraded: self.canStore(.pastGaps))
+                isUpgraded: self.runs(.safeDefaults))
         }
         guard let found else { throw EngineError(.noSuchKey) }
         return found
@@ -212,7 +212,7 @@ extension CoordinatedEngine {
         try await read(in: view, into: PartialPage(.empty)) { reader, partial throws(MetadataReadError) in
             try reader.metadata.listObjects(
                 request, in: try reader.bucket(request.bucket), into: &partial, present: self.time.now,
-                isUpgraded: request.moment != nil && self.canStore(.pastGaps))
+                isUpgraded: request.moment != nil && self.runs(.safeDefaults))
         }
     }
 

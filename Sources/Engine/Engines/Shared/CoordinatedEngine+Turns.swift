@@ -11,7 +11,7 @@ extension CoordinatedEngine {
     func submitInTurn(
         _ payload: MetadataOperation.Payload, consistency: WriteConsistency, completion: @escaping WorkGate.Completion
     ) {
-        if payload.onlyReads, canStore(.coordination) { return evaluate(payload, completion: completion) }
+        if payload.onlyReads { return evaluate(payload, completion: completion) }
         guard let claim = claim(for: payload) else { return submit(payload, consistency: consistency, completion: completion) }
         let arrival = WorkGate.now
         let waiting = Phase.share.enter()

@@ -7,7 +7,7 @@ extension CoordinatedEngine {
         completion: @escaping @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
     ) {
         do throws(EngineError) { try checkLimits(payload) } catch { return completion(.failure(error)) }
-        let payload = payload.needsPassedTime && canStore(.controls) ? payload.releasing(at: passedMilliseconds) : payload
+        let payload = payload.needsPassedTime ? payload.releasing(at: passedMilliseconds) : payload
         switch payload {
         case .change(let change):
             // A small put is cheap, and too common to weigh.
@@ -27,7 +27,6 @@ extension CoordinatedEngine {
                 }
             }
         case .batchOps([]), .transaction([]): completion(.success(.batch([])))
-        // Members of an older release know only single changes.
         case .transaction(let changes) where changes.count == 1:
             submitInTurn(.change(changes[0]), consistency: .strong, completion: completion)
         case .batchOps, .transaction: submitInTurn(payload, consistency: .strong, completion: completion)

@@ -134,6 +134,6 @@ package final class WorkerContext: Sendable {
 extension EngineError {
     /// An engine that is starting, stopped or without a quorum says so itself, so its workers need not all warn of it.
     fileprivate var isReportedByEngine: Bool {
-        code == .unavailable || code == .timeout || isOutcomeUnknown || self == .olderMembers
+        code == .unavailable || code == .timeout || isOutcomeUnknown
     }
 }

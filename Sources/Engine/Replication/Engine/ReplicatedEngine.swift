@@ -190,7 +190,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
     package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
 
-    package func canStore(_ feature: StoredFeature) -> Bool { node.clusterVersion >= feature.neededVersion }
+    package func runs(_ version: ClusterVersion) -> Bool { node.clusterVersion >= version }
 
     // MARK: Writes
 
@@ -224,7 +224,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         node.awaitRead(.linearizable, timeoutMilliseconds: timeout) { [self] outcome in
             guard case .ready = outcome else { return completion(.failure(.olderMembers)) }
             Task {
-                let known = canStore(.storeCalls) ? payload : older
+                let known = runs(.oldestServed) ? payload : older
                 submit(known, consistency: .strong, waitedMilliseconds: waitedMilliseconds, completion: completion)
             }
         }

@@ -60,7 +60,7 @@ extension ReadThroughEngine {
 
     package var stateID: UInt64 { base.stateID }
 
-    package func canStore(_ feature: StoredFeature) -> Bool { base.canStore(feature) }
+    package func runs(_ version: ClusterVersion) -> Bool { base.runs(version) }
     package var isCutOff: Bool { base.isCutOff }
 
     package func probe(

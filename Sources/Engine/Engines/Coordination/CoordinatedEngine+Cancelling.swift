@@ -1,23 +1,6 @@
-package import MetadataState
+import MetadataState
 
 extension CoordinatedEngine {
-    /// Like `canStore(.coordination)`, but not false just because this node is behind or the cluster has only now started.
-    package func hasCoordination() async throws(EngineError) -> Bool {
-        if canStore(.coordination) { return true }
-        _ = try await awaitRead(.linearizable)
-        // Members report their versions every second.
-        let end = ContinuousClock.now + .seconds(2)
-        while !canStore(.coordination), leaderLink?.expectsCoordination == true {
-            guard ContinuousClock.now < end, !Task.isCancelled else { throw .olderMembers }
-            try? await Task.sleep(for: .milliseconds(20))
-        }
-        return canStore(.coordination)
-    }
-
-    package func requireCoordination() async throws(EngineError) {
-        guard try await hasCoordination() else { throw .olderMembers }
-    }
-
     /// Stops waiting when the task is cancelled, so that a node without a quorum closes at once. The write may still be applied.
     @discardableResult
     func writeUntilCancelled<Request: WriteRequest>(_ request: Request) async throws(EngineError) -> Request.Reply {
