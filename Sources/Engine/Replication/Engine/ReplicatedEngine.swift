@@ -191,7 +191,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
     /// How far this node's clock is ahead of the majority's; negative: behind. Nil: it is not known.
     package var clockOffsetMilliseconds: Int64? { clocks.offsetMilliseconds }
 
-    package func canStore(_ feature: StoredFeature) -> Bool { node.clusterVersion >= feature.neededVersion }
+    package func runs(_ version: ClusterVersion) -> Bool { node.clusterVersion >= version }
 
     // MARK: Writes
 
