@@ -103,7 +103,7 @@ struct PinnedBytesTests {
             (.refused(.notMember(node)), "1/1 4/1 4"),
             (.refused(.notEmpty(node)), "1/1 6/1 4"),
             (.refused(.unreachable(node)), "1/1 7/1 4"),
-            (.refused(.unsupportedVersion(node, .sites)), "1/1 8/1 4 13/4"),
+            (.refused(.unsupportedVersion(node, ClusterVersion(13))), "1/1 8/1 4 13/4"),
             (.refused(.didNotCatchUp(node, behind: 5)), "1/1 9/1 4 5"),
             (.refused(.bodiesLacking(5)), "1/1 10/1 5"),
             (.refused(.change(.losesQuorum(active: 1, needed: 2))), "1/1 11/1 1/4 2/4"),

@@ -79,7 +79,7 @@ private struct FuzzedNode {
             (state.applied, state.term, state.configuration) = (genesis.index, Genesis.term, configuration)
             (state.members, state.genesis) = (members, genesis)
             if choice & 4 != 0 {
-                state.version = .sites
+                state.version = .oldestServed
                 state.topology.plan = Plan(voters: [MemberProfile.defaultSite: 3])
                 state.topology.tokens = [JoinToken(hash: Array(repeating: 0, count: JoinToken.hashByteCount), role: .member)]
             }

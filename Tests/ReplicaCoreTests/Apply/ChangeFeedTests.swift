@@ -26,13 +26,13 @@ struct ChangeFeedTests {
     @Test("begins when all members know it: whoever stands before that is told so")
     func begins() throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.accessControlLists))
+        try bench.apply(.raiseVersion(ClusterVersion(5)))
         try bench.operation(3, sequenceNumber: 10, mark: 1, TestOperations.put("never told", 1))
         #expect(Self.code { () throws(MetadataReadError) in try Self.changes(bench) } == .unavailable)
         let before = bench.index.rawValue
         try bench.operation(3, sequenceNumber: 11, mark: 1, TestOperations.put("never told", 2))
 
-        try bench.apply(.raiseVersion(.changeFeed))
+        try bench.apply(.raiseVersion(ClusterVersion(6)))
         let start = bench.index.rawValue
         #expect(try Self.changes(bench).changes.isEmpty)
         // Entries that change nothing do not move the start.
@@ -49,7 +49,7 @@ struct ChangeFeedTests {
     @Test("is cut where it has no more than so many bytes, and nothing older")
     func retention() throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.changeFeed))
+        try bench.apply(.raiseVersion(ClusterVersion(6)))
         for number in UInt64(10)..<30 {
             let put = try TestOperations.put(String(repeating: "k", count: Int(number)), 1)
             var operation = try MetadataOperation(decoding: put.span)
@@ -82,7 +82,7 @@ struct ChangeFeedTests {
     func countsOn() throws {
         let pages = try [false, true].map { restarts in
             var bench = try ApplyBench()
-            try bench.apply(.raiseVersion(.changeFeed))
+            try bench.apply(.raiseVersion(ClusterVersion(6)))
             try bench.operation(3, sequenceNumber: 10, mark: 1, TestOperations.put("gone", 1))
             let trim = MetadataChange.trimChanges(CommitPosition(index: bench.index.rawValue + 1, offset: 0))
             try bench.operation(3, sequenceNumber: 11, mark: 1, TestOperations.bytes(trim))

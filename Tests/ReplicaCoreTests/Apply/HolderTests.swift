@@ -40,7 +40,7 @@ struct HolderTests {
     @Test("does not recover a lost body", arguments: [[], [3], [3, 9], [1, 3]] as [[UInt64]])
     func recovery(holders: [UInt64]) throws {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.sites))
+        try bench.apply(.raiseVersion(ClusterVersion(13)))
         let report = try Self.apply(&bench, .change(.recoverBodies([Self.body.id])), sequenceNumber: 10, holders: holders)
         let isRefused =
             if case .applied(.change(.failure(.tooFewHolders))) = report.operations[0].result { true } else { false }

@@ -41,7 +41,7 @@ struct RestoreCoordinationTests {
         let saved = try bench.write(put())
         #expect((saved.revision == 0) == (version == ClusterVersion(10)))
         let backup = try bench.backup()
-        try bench.apply(.raiseVersion(.coordination))
+        try bench.apply(.raiseVersion(ClusterVersion(11)))
         let read = try #require(try bench.write(ReadObject(bucket: bucket, key: key, withBody: true)))
         let revision = try SmallObject(read).info.revision
         let later = try bench.write(put(ifRevision: revision)).revision

@@ -32,7 +32,7 @@ extension ApplyBench {
     /// With the rules that know restores, and an open session of node 1.
     static func restoring() throws -> ApplyBench {
         var bench = try ApplyBench()
-        try bench.apply(.raiseVersion(.restores))
+        try bench.apply(.raiseVersion(ClusterVersion(2)))
         try bench.apply(.openSession(session(1)))
         return bench
     }

@@ -49,7 +49,7 @@ extension StateBench {
 
     /// The rules that know restores, and one that is prepared.
     fileprivate mutating func prepare() throws {
-        try apply(.raiseVersion(.restores))
+        try apply(.raiseVersion(ClusterVersion(2)))
         try apply(command(.begin(Self.restore)))
     }
 

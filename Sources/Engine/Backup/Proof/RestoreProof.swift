@@ -94,8 +94,6 @@ package struct RestoreProof: Sendable {
     /// The last step in a running cluster. A store whose disk is offline denies its segments just like one that has lost them.
     package mutating func claimLosses() async throws(BackupError) { findings.lossClaim = try await finder.stores.claimLosses() }
 
-    package func storeProblem() async -> String? { await finder.stores.problem }
-
     /// Drops the claim, and deletes the duplicates.
     package func abandon() async { await finder.stores.abandon() }
 

@@ -44,16 +44,6 @@ actor RestoreStores {
 
     var claimName: String? { claimed.isEmpty && owned.isEmpty ? nil : OutsideClaim.name(ofCluster: lineage) }
 
-    /// Why one of the stores cannot be used.
-    var problem: String? {
-        standings.values.compactMap { standing -> String? in
-            switch standing {
-            case .foreign(_, let reason), .silent(let reason): reason
-            case .usable, .unconfigured: nil
-            }
-        }.min()
-    }
-
     /// Those whose bucket lacks the marker.
     var unmarked: [String] { standings.compactMap { if case .foreign = $1 { $0 } else { nil } }.sorted() }
 
