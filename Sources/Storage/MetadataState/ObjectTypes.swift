@@ -86,14 +86,6 @@ package enum ChecksumAlgorithm: UInt8, Sendable, CaseIterable {
 
     /// Whether a multipart object can have a checksum of that kind. Only a CRC of the whole can be made from those of the parts.
     package func supports(_ kind: ObjectChecksum.Kind) -> Bool { kind == defaultKind || self == .crc32 || self == .crc32c }
-
-    /// Whether it may be stored only with `StoredFeature.moreChecksums`.
-    package var needsMoreChecksums: Bool {
-        switch self {
-        case .crc32, .crc32c, .sha1, .sha256, .crc64nvme: false
-        case .sha512, .md5, .xxhash64, .xxhash3, .xxhash128: true
-        }
-    }
 }
 
 /// A checksum of an object or a part as S3 stores and returns it.
