@@ -1,7 +1,7 @@
 import AccessPolicy
 import Testing
 
-@Suite("Policies that have more than AWS's actions, or more than an older release reads")
+@Suite("Policies that have more than AWS's actions")
 struct WiderPolicyTests {
     @Test(
         "An action that does not exist allows nothing, and is warned of",
@@ -40,40 +40,9 @@ struct WiderPolicyTests {
         #expect(policy.warnings(issuers: []).count == 10)
     }
 
-    @Test(
-        "What cluster version 8 lacks is found",
-        arguments: [
-            ("'Action':['s3:GetObject','s3:Listen*','ec2:RunInstances','*']", nil),
-            ("'Sid':'a-b','Action':'*'", "the Sid a-b"), ("'NotAction':'s3:HeadBucket'", "the action s3:HeadBucket"),
-            ("'Action':'s3:ForceDeleteBucket'", "the action s3:ForceDeleteBucket"),
-            ("'Action':'*','Condition':{'Null':{'aws:SourceVpce':true,'s3:prefix':true,'s3:ExistingObjectTag/a':true}}", nil),
-            ("'Action':'*','Condition':{'Null':{'s3:signatureAge':true}}", "s3:signatureAge"),
-            ("'Action':'*','Condition':{'Null':{'aws:MultiFactorAuthPresent':true}}", "aws:MultiFactorAuthPresent"),
-            ("'Action':'*','Condition':{'BoolIfExists':{'aws:MultiFactorAuthPresent':true}}", "aws:MultiFactorAuthPresent"),
-            ("'Action':'*','Condition':{'BoolIfExists':{'aws:MultiFactorAuthPresent':false}}", nil),
-            ("'Action':'*','Condition':{'Null':{'aws:VpcSourceIp':true}}", "always absent"),
-            ("'Action':'*','Condition':{'StringEquals':{'s3:prefix':'${id.example.com:sub}'}}", "id.example.com:sub"),
-            ("'Action':'ec2:*','Condition':{'Null':{'s3:ExistingObjectTag/a':true}}", "s3:ExistingObjectTag/a"),
-        ])
-    func identityPolicies(statement: String, feature: String?) throws {
-        let found = try Fixtures.policy(.identity, "{'Effect':'Deny','Resource':'*',\(statement)}").newerThanVersion8
-        if let feature { #expect(found?.contains(feature) == true, "\(found ?? "nothing")") } else { #expect(found == nil) }
-    }
-
-    @Test(
-        "Cluster version 8 has claims of tokens only, and of issuers with a dot",
-        arguments: [
-            ("sts:AssumeRoleWithWebIdentity", "id.example.com:sub", false), ("sts:AssumeRole", "id.example.com:sub", true),
-            ("sts:AssumeRoleWithWebIdentity", "keycloak:8443/a.b:sub", true),
-        ])
-    func trustPolicies(action: String, key: String, isNewer: Bool) throws {
-        let statement = "{'Effect':'Allow','Principal':'*','Action':'\(action)','Condition':{'StringEquals':{'\(key)':'a'}}}"
-        #expect(try (Fixtures.policy(.roleTrust, statement).newerThanVersion8 != nil) == isNewer)
-    }
-
     @Test("MinIO's field ID is accepted")
     func minIOID() throws {
         let json = #"{"ID":"","Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#
-        #expect(try Policy(Array(json.utf8), kind: .identity, name: "").newerThanVersion8 == "the field ID")
+        #expect(try Policy(Array(json.utf8), kind: .identity, name: "").byteCount == json.utf8.count)
     }
 }

@@ -47,5 +47,5 @@ final class FakeCluster: ClusterAdministration {
     func catchUp() async throws(AdminError) { topologies.withLock { $0.applied = $0.committed } }
     func topology() async -> Topology { topologies.withLock { $0.applied } }
 
-    func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? { nil }
+    func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict] { [:] }
 }

@@ -49,12 +49,14 @@ struct FormatTests {
             })
     }
 
-    @Test("Only a state that releases of cluster version 8 can read has their format version")
-    func formatVersions() {
-        let clusters = [
-            BackupHeader.Cluster(id: 9, version: 8, term: 1), BackupHeader.Cluster(id: 9, version: 9, term: 1), nil,
-        ]
-        #expect(clusters.map { header(cluster: $0, files: [("CURRENT", 12)]).encode()[8] } == [1, 2, 2])
+    @Test("Format 1 is no longer written, but a header that was read from it keeps its number")
+    func formatVersions() throws {
+        var bytes = header(cluster: BackupHeader.Cluster(id: 9, version: 8, term: 1), files: [("CURRENT", 12)]).encode()
+        #expect(bytes[8] == 2)
+        bytes[8] = 1
+        let old = try BackupHeader(decoding: bytes)
+        #expect(old.formatVersion == 1)
+        #expect(Array(old.encode().dropLast(4)) == Array(bytes.dropLast(4)))
     }
 
     @Test("A header is read as it was written", arguments: [nil, BackupHeader.Cluster(id: 9, version: 1, term: 10)])

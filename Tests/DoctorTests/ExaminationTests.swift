@@ -68,24 +68,11 @@ struct ExaminationTests {
         }
     }
 
-    @Test("Without any report, the status is judged and nothing is taken for sound")
-    func olderRelease() throws {
-        var status = try cluster()[0].status
-        (status.lastBackup, status.nodes[2].status) = (nil, "unreachable")
-        let examination = Examination(status: status, reports: [], period: 0...0)
-        let found = examination.findings.map { "\($0.severity) \($0.check) \($0.nodes)" }
-        #expect(examination.unexamined == [1, 2, 3])
-        #expect(found == ["failure health [3]", "warning health [1, 2]", "warning backup []"])
-    }
-
-    @Test("A missing report is blamed on an older release only if a member can run one")
+    @Test("A missing report from a member that is up points at its connections")
     func missingReport() throws {
-        var reports = Array(try cluster().dropLast())
+        let reports = Array(try cluster().dropLast())
         let current = Examination(status: reports[0].status, reports: reports, period: 99_000...101_000).findings
         #expect(current.first?.message.contains("peer certificates") == true)
-        reports[0].status.version = 13
-        let mixed = Examination(status: reports[0].status, reports: reports, period: 99_000...101_000).findings
-        #expect(mixed.first?.message.contains("Upgrade it") == true)
     }
 
     private static let disks: [(String, UInt64, UInt64, String)] = [

@@ -187,6 +187,10 @@ struct ErrorTests {
             "t.yaml:11: metadata.replication.raft.snapshot_dir: '/l' is the path of metadata.replication.raft.log_dir's"
         ),
         (
+            "election_timeout_ms: 1000", "election_timeout_ms: 1000\n    cluster_version_max: 13",
+            "t.yaml:11: metadata.replication.cluster_version_max: is 13, but this release serves only from cluster version 14; remove"
+        ),
+        (
             "election_timeout_ms: 1000", "max_log_entries: 0",
             "t.yaml:10: metadata.replication.raft.max_log_entries: is 0; it must be between"
         ),

@@ -46,10 +46,8 @@ private func isRead(_ bytes: [UInt8], _ isStateAlone: Bool) -> Bool {
             ? try OpenedBackup(openingStateOf: path, id: 1, fileSystem: disk)
             : try OpenedBackup(opening: path, fileSystem: disk)
         try opened.verify()
-        // Formats 1 and 2 have the same layout, and the reader takes either for any state. So their number may differ.
         let encoded = opened.header.encode()
-        let compared = opened.header.formatVersion > 2 ? encoded.indices : 12..<encoded.count - BackupFormat.checksumByteCount
-        precondition(bytes[compared] == encoded[compared], "what is read encodes to the same header")
+        precondition(bytes.starts(with: encoded), "what is read encodes to the same header")
         precondition(passesAsStream || isStateAlone, "a whole file is a whole stream")
         try walk(opened, hasBodies: opened.header.hasBodies && !isStateAlone)
         return true

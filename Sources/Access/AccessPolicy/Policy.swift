@@ -20,12 +20,9 @@ package final class Policy: Sendable {
     /// Of its text.
     package let byteCount: Int
     let statements: [Statement]
-    /// It has the field `ID`, which is how MinIO spells `Id`.
-    let hasMinIOID: Bool
 
-    private init(name: String, kind: Kind, statements: [Statement], hasMinIOID: Bool, byteCount: Int) {
+    private init(name: String, kind: Kind, statements: [Statement], byteCount: Int) {
         self.byteCount = byteCount
-        self.hasMinIOID = hasMinIOID
         self.name = name
         self.kind = kind
         self.statements = statements
@@ -46,6 +43,7 @@ package final class Policy: Sendable {
             case ("Version", .text("2008-10-17")): break
             case ("Version", _): throw MalformedPolicy("The policy must contain a valid version string")
             case ("Id", .text) where kind != .identity: break
+            // MinIO spells it this way.
             case ("ID", .text): break
             case ("Statement", .array(let values)): written = values
             case ("Statement", .object): written = [value]
@@ -64,9 +62,7 @@ package final class Policy: Sendable {
                 statements.append(statement)
             } catch { throw error.within("Statement \(statements.count + 1)") }
         }
-        self.init(
-            name: name, kind: kind, statements: statements, hasMinIOID: members.contains { $0.key == "ID" },
-            byteCount: json.count)
+        self.init(name: name, kind: kind, statements: statements, byteCount: json.count)
     }
 
     private static func read(_ json: [UInt8]) throws(MalformedPolicy) -> JSONValue {
@@ -109,7 +105,7 @@ extension Policy {
                 var statement = statement
                 statement.principals?.replaceARNs(by: idsByName)
                 return statement
-            }, hasMinIOID: hasMinIOID, byteCount: byteCount)
+            }, byteCount: byteCount)
     }
 
     /// S3's meaning of "public": some statement allows something to whoever comes. Of use for a bucket's policy.

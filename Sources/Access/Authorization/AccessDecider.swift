@@ -73,14 +73,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     }
 
     private func scope(of request: ClientRequest, including owner: AccessOwner? = nil) -> AccessScope {
-        guard engine.canStore(.accessScopes) else { return .all }
         guard let scope = request.identity.recorded?.scope else { return AccessScope(owner ?? .cluster) }
         return owner.map { scope.including($0) } ?? scope
-    }
-
-    private func grounds(of identity: S3Identity) -> AccessGrounds? {
-        guard let caller = identity.recorded, engine.canStore(.accessScopes) else { return nil }
-        return caller.grounds
     }
 
     /// Nil: there is none.
@@ -91,9 +85,9 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         let owner =
             request.opensToOthers
             ? held?.rules.ownerAccount.map { AccessOwner($0) } : blockingAccount(for: request, bucket, held)
-        var grounds = access == nil ? self.grounds(of: request.identity) : nil
+        var grounds = access == nil ? request.identity.recorded?.grounds : nil
         var records: AccessRecords?
-        if access == nil, owner != nil, engine.canStore(.accessScopes) {
+        if access == nil, owner != nil {
             let newest = engine.accessRecords
             var all = AccessGrounds([newest.ground(PublicAccessBlock.recordKey(account: bucket.owner))])
             if let grounds { all.add(grounds) }
@@ -136,8 +130,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             return found
         }
         let age = UInt64(levels.permissionAgeMillisecondsMax)
-        // A write must name its grounds, so that it is never applied after a revocation.
-        guard age > 0, request.write == .strong || engine.canStore(.accessScopes) else { return nil }
+        guard age > 0 else { return nil }
         do throws(S3Error) {
             return try await right(of: request, read: ReadOptions(.boundedStaleness(maxStalenessMilliseconds: age)))
         } catch {
@@ -318,13 +311,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             return admitted
         }
         try await engine.awaitNewest()
-        // First the version, then the decision: if the operation finds that version, nothing has changed since.
-        let versions = engine.accessRecords.versions
-        let hasGrounds = engine.canStore(.accessScopes)
         var request = try await renewed(request)
-        var right = try await right(of: request, read: .linearizable)
-        if !hasGrounds, request.identity.recorded != nil || right.documents != nil { right.access = versions?[right.scope] }
-        request.admit(right)
+        request.admit(try await right(of: request, read: .linearizable))
         return request
     }
 
@@ -337,7 +325,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         if request.isWeak { right.ageMillisecondsMax = levels.permissionAgeMillisecondsMax }
         let request = try await renewed(request)
         right.basis = BucketRight.Basis(
-            scope: scope(of: request), grounds: grounds(of: request.identity), caller: request.identity.recorded)
+            scope: scope(of: request), grounds: request.identity.recorded?.grounds, caller: request.identity.recorded)
         let name = request.bucket.isEmpty ? "*" : request.bucket
         let admission = BucketRules(region: region).decide(request, to: name, of: owner)
         guard admission == .admitted || admission == .dependsOnObject && request.takesBucketTags else { throw .accessDenied() }
@@ -363,10 +351,9 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     ) async throws(S3Error) -> AccessGrounds? {
         guard let caller = identity.recorded else { return nil }
         if await !isAccepted() { try await engine.awaitNewest() }
-        var newest = identity
-        newest.recorded = try await credentials.recorded?.renewed(
+        let newest = try await credentials.recorded?.renewed(
             caller, accessKey: identity.accessKey, nowMilliseconds: credentials.clock())
-        return grounds(of: newest)
+        return newest?.grounds
     }
 
     /// Sets or removes the public access block of an admitted caller's account.

@@ -30,16 +30,13 @@ extension ObjectEngine {
 
     /// The write that makes an account's changes, unless its records differ from these by then.
     func changeAccess(_ changes: [AccessChange], of owner: AccessOwner, in records: AccessRecords) -> ChangeAccess {
-        guard canStore(.accessScopes) else { return ChangeAccess(expected: records.version, changes: changes) }
-        return ChangeAccess(expected: records.versions?[AccessScope(owner)], changes: changes, owner: owner)
+        ChangeAccess(expected: records.versions?[AccessScope(owner)], changes: changes, owner: owner)
     }
 
     /// The public access block of the account that owns the request's bucket. The request's write fails if it has changed by then.
     package func accountBlock(guarding request: inout ClientRequest) -> PublicAccessBlock {
         let (records, owner) = (accessRecords, request.bucketOwner)
-        if canStore(.accessScopes) {
-            request.right?.add(AccessGrounds([records.ground(PublicAccessBlock.recordKey(account: owner))]))
-        }
+        request.right?.add(AccessGrounds([records.ground(PublicAccessBlock.recordKey(account: owner))]))
         return records.publicAccessBlock(of: owner) ?? []
     }
 

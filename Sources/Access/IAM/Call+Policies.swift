@@ -22,9 +22,6 @@ extension Call {
             policy = try Policy(Array(text.utf8), kind: kind, name: name)
             if isStored { try policy.checkIsEvaluated(issuers: request.issuers) }
         } catch { throw .malformedPolicy(error.description) }
-        if isStored, !request.canStoreWiderPolicies, let feature = policy.newerThanVersion8 {
-            throw .olderMembers(lack: feature)
-        }
         return policy
     }
 
@@ -134,16 +131,6 @@ extension Call {
             return policy.path.hasPrefix(prefix) ? policy.attachedAnswer : nil
         }
         return IAMOutcome(page.answer("AttachedPolicies"))
-    }
-}
-
-extension IAMError {
-    /// - Parameter feature: of a policy.
-    package static func olderMembers(lack feature: String) -> IAMError {
-        IAMError(
-            "ServiceUnavailable", 503,
-            "A cluster node runs an older release, or is starting. Please try again once all nodes are upgraded: the policy uses \(feature)."
-        )
     }
 }
 

@@ -133,8 +133,6 @@ extension Call {
         }
         if action == .assumeRole, let origin = SessionOrigin(of: caller, now: now) {
             session.tags.append(origin.tag)
-            // Until the upgrade is over, such a token is the same as one from a member that has not been upgraded.
-            if !request.allowsLongerTokens, session.encode().count > Session.byteCountMax { session.tags.removeLast() }
         }
         let credentials: IAMValue = [
             "AccessKeyId": .text(session.accessKeyID), "SecretAccessKey": .text(session.secretAccessKey),

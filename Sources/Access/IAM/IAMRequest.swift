@@ -13,10 +13,6 @@ package struct IAMRequest {
     package var context: RequestContext = { _ in nil }
     /// The account of an access key of the configuration; nil for all others.
     package var configuredAccount: (_ accessKeyID: String) -> String? = { _ in nil }
-    /// False while a member of the cluster runs a release that lacks what `Policy.newerThanVersion8` finds.
-    package var canStoreWiderPolicies = true
-    /// False while a member of the cluster runs a release that refuses sessions beyond `Session.byteCountMax`.
-    package var allowsLongerTokens = true
     package var room = IAMRoom()
     /// Of the OpenID providers of the configuration, without `https://`.
     package var issuers: [String] = []

@@ -147,7 +147,7 @@ struct ReplicationKeys {
         requestTimeoutMilliseconds =
             section.value("request_timeout_ms", .duration(100...600_000, in: .milliseconds), default: 10_000).value
         listenAddress = section.optional("listen_address", .listenAddress)
-        clusterVersionMax = section.optional("cluster_version_max", .integer(1...1_000_000))?.value
+        clusterVersionMax = section.optional("cluster_version_max", .clusterVersion)?.value
         bodies = section.section("bodies") { bodies in
             ServerConfiguration.Bodies(
                 repairRateMebibytes: bodies.value("repair_rate_mib", .integer(1...100_000), default: 64).value,
@@ -234,6 +234,22 @@ struct ReplicationKeys {
                 "has \(nodes.count) nodes: an even number tolerates no more failures than \(nodes.count - 1)")
         } else if nodes.count == 1 || nodes.count > 5 {
             reader.report(.warning, at: nodesOrigin, key: key, "has \(nodes.count) node(s); clusters are designed for 3 to 5")
+        }
+    }
+}
+
+extension ValueType<Int> {
+    /// From `ClusterVersion.oldestServed` on, which this module cannot import.
+    fileprivate static var clusterVersion: Self {
+        let oldest = 14
+        let range = integer(oldest...1_000_000)
+        return Self(range.name) { (raw) throws(ValueProblem) in
+            if let version = try? integer(Int.min...oldest - 1).parse(raw) {
+                throw ValueProblem(
+                    "is \(version), but this release serves only from cluster version \(oldest); "
+                        + "remove the setting, or set it to \(oldest) to keep a downgrade to 1.0.0 possible")
+            }
+            return try range.parse(raw)
         }
     }
 }

@@ -72,6 +72,6 @@ extension BackupHeader {
         if base != nil { return "it is a differential backup itself. Use a full one" }
         if !hasBodies { return "it was made without data. Use a full backup" }
         guard contents == nil, figures.bodies > 0 else { return nil }
-        return "it was made before cluster version 14, and does not list its bodies. Upgrade, and take a new full backup"
+        return "it was made before cluster version 14, and does not list its bodies. Take a new full backup"
     }
 }

@@ -15,8 +15,6 @@ package enum BackupFormat {
     static let masterKeyVersion: UInt32 = 5
     /// The newest cluster version whose records this build reads, and so the version of a single node's state.
     package static let stateVersionMax: UInt32 = ClusterVersion.newest.rawValue
-    /// The newest state that is written as version 1. Readers of that version never look at the version of the state.
-    static let stateVersionMaxInVersion1: UInt32 = 8
     package static let headerMagic = Array("RFSMBKUP".utf8)
     package static let endMagic = Array("RFSMBKND".utf8)
     /// Magic, version, byte count: what stands at the beginning of each version.

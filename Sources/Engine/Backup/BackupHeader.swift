@@ -39,6 +39,8 @@ package struct BackupHeader: Hashable, Sendable {
     package var cluster: Cluster?
     /// In place of a cluster's version. 0: there is a cluster, or the file has format version 1, which does not tell.
     private var singleNodeVersion: UInt32
+    /// It was read from a file of format 1, which has the layout of format 2. Its `fingerprint` covers that number.
+    private var isFormat1 = false
     package var schemaVersion: UInt32
     /// The last operation that the state contains.
     package var index: UInt64
@@ -96,7 +98,7 @@ package struct BackupHeader: Hashable, Sendable {
         if masterKey != nil { return BackupFormat.masterKeyVersion }
         if contents != nil { return BackupFormat.contentsVersion }
         if outside != nil { return BackupFormat.outsideVersion }
-        return stateVersion > BackupFormat.stateVersionMaxInVersion1 ? 2 : 1
+        return isFormat1 ? 1 : 2
     }
 
     // MARK: Bytes
@@ -147,6 +149,7 @@ package struct BackupHeader: Hashable, Sendable {
         var reader = RecordReader("header")
         _ = try reader.skip(BackupFormat.headerMagic.count, span)
         let version = try reader.readUInt32(span)
+        isFormat1 = version == 1
         _ = try reader.readUInt32(span)
         fileByteCount = try reader.readUInt64(span)
         created = try reader.readUInt64(span)
@@ -191,7 +194,7 @@ package struct BackupHeader: Hashable, Sendable {
             created: other.created, program: other.program, cluster: other.cluster, schemaVersion: other.schemaVersion,
             index: other.index, digest: other.digest, figures: other.figures, hasBodies: other.hasBodies, files: other.files,
             outside: other.outside, contents: other.contents, masterKey: other.masterKey)
-        singleNodeVersion = other.singleNodeVersion
+        (singleNodeVersion, isFormat1) = (other.singleNodeVersion, other.isFormat1)
     }
 
     static func readFlag(_ reader: inout RecordReader, _ span: RawSpan) throws(RecordDamage) -> Bool {

@@ -149,10 +149,8 @@ package struct ExportedState: Sendable {
             throw .wrongBase(
                 reason: "the base is from another cluster, or from before a promotion or a rebuild. Take a new full backup")
         }
-        // Until the cluster is upgraded, the previous release must be able to read an ordinary backup.
-        let isUpgraded = cluster?.version ?? BackupFormat.stateVersionMax >= ClusterVersion.lastGoodCopy.rawValue
         var contents: BackupContents?
-        if request.isSelfContained || request.base != nil || (request.withData && figures.bodies > 0 && isUpgraded) {
+        if request.isSelfContained || request.base != nil || (request.withData && figures.bodies > 0) {
             contents = try BackupContents(of: snapshot, isSelfContained: request.isSelfContained, base: request.base)
         }
         var masterKey: [UInt8]?

@@ -63,21 +63,14 @@ public struct ReplicatedMetadataEngine: MetadataEngine {
 
     /// Waits until this node can serve every call.
     ///
-    /// After a new cluster elects its first leader, it needs about a second to enable transactions and the change feed. Earlier
-    /// writes are durable, but watches do not report them.
-    ///
     /// - Throws: ``MetadataError/Code/timeout`` with the reason, or ``MetadataError/Code/unavailable`` if the node is closed,
     ///   has been removed or has failed.
     public func waitUntilReady(timeout: Duration = .seconds(60)) async throws(MetadataError) {
         let end = ContinuousClock.now + timeout
         while true {
             let status = await replicated.node.status()
-            var obstacle = status.obstacle
-            if status.state == .stopped { throw MetadataError(.unavailable, obstacle ?? "the node has stopped") }
-            if obstacle == nil, ClusterVersion(status.version) < .changeFeed {
-                obstacle = EngineError.olderMembers.detail
-            }
-            guard let obstacle else { return }
+            if status.state == .stopped { throw MetadataError(.unavailable, status.obstacle ?? "the node has stopped") }
+            guard let obstacle = status.obstacle else { return }
             guard .now < end, !Task.isCancelled else { throw MetadataError(.timeout, obstacle) }
             try? await Task.sleep(for: .milliseconds(20))
         }

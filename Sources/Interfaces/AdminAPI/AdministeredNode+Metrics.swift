@@ -92,7 +92,7 @@ extension AdministeredNode {
             .gauge("leases", "Leases in the whole cluster.", counts.leases),
             .counter("leases_expired", "Leases that have expired in the whole cluster.", counts.expiredLeases),
             .gauge(
-                "part_tasks", "Objects and uploads whose parts wait for background work, up to 1,000.", counts.partTasks ?? 0),
+                "part_tasks", "Objects and uploads whose parts wait for background work, up to 1,000.", counts.partTasks),
             .gauge("released_bodies", "Released external bodies that wait to be acknowledged.", counts.releasedBodies),
             .gauge(
                 "external_census_running", "1 while the external bodies from before an upgrade are counted.",

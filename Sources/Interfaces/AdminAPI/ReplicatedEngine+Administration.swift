@@ -31,7 +31,7 @@ extension ReplicatedEngine: ClusterAdministration {
         await ask(command, timeoutMilliseconds: timeoutMilliseconds)
     }
 
-    package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? {
+    package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict] {
         await node.checkStores(at: index, timeoutMilliseconds: timeoutMilliseconds)
     }
 

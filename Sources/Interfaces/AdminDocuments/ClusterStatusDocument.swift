@@ -44,13 +44,13 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var bodiesMissing: UInt64?
         package var bodiesMissingBytes: UInt64?
         package var diskFreeBytes: UInt64?
-        /// Nil: it has none, or the node that answers is of an earlier release.
+        /// Nil: it has none.
         package var problems: [Problem]?
         /// Nil: its disks are sound.
         package var fitness: String?
         /// Why the node that answers has no connection to it.
         package var connectionError: String?
-        /// Site and duty are nil before there is a cluster, and from a node of an earlier release.
+        /// Site and duty are nil before there is a cluster.
         package var site: String?
         package var duty: Duty?
         package var zone: String?
@@ -147,7 +147,7 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var missing: Int
         package var missingBytes: UInt64
         package var unnamed: Int
-        /// Orphans that wait for an operator's decision. Nil from a node of an earlier release.
+        /// Orphans that wait for an operator's decision.
         package var held: Int?
         /// In the whole cluster, by a promotion. Nil: none.
         package var lost: UInt64?
@@ -195,7 +195,6 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var nodes: [Node]
     package var operation: Operation?
     package var bodies: Bodies
-    /// Nil from a node of an earlier release.
     package var store: Store?
     /// A snapshot that this node was asked to write to a file since it started.
     package var snapshotExport: SnapshotExportDocument?

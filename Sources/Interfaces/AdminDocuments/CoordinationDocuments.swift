@@ -4,10 +4,9 @@ package struct CoordinationDocument: Codable, Sendable, Equatable {
     package var expiredLeases: UInt64
     package var releasedBodies: UInt64
     package var censusRunning: Bool
-    /// Nil from an earlier release.
-    package var partTasks: UInt64?
+    package var partTasks: UInt64
 
-    package init(leases: UInt64, expiredLeases: UInt64, releasedBodies: UInt64, censusRunning: Bool, partTasks: UInt64?) {
+    package init(leases: UInt64, expiredLeases: UInt64, releasedBodies: UInt64, censusRunning: Bool, partTasks: UInt64) {
         (self.leases, self.expiredLeases) = (leases, expiredLeases)
         (self.releasedBodies, self.censusRunning, self.partTasks) = (releasedBodies, censusRunning, partTasks)
     }

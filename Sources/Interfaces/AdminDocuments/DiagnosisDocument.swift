@@ -6,7 +6,7 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
         package var timeMs: UInt64
         package var workers: [WorkerDocument] = []
         package var settings: [String: String] = [:]
-        /// By their keys. Between the nodes each is a short fingerprint, and in the document a number. Nil: an older release.
+        /// By their keys. Between the nodes each is a short fingerprint, and in the document a number. Nil from release 1.0.0.
         package var credentials: [String: String]?
         /// The codes are headings of docs/operations/harden.md.
         package var weaknesses: [ClusterStatusDocument.Problem] = []

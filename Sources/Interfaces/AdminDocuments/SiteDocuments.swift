@@ -86,13 +86,12 @@ package struct SiteListDocument: Codable, Sendable, Equatable {
 package struct PromotionRequest: Codable, Sendable, Equatable {
     package var survivors: [UInt64]
     package var acceptLoss: Bool
-    /// Nil instead of false, because earlier releases refuse the field.
-    package var withoutClaim: Bool?
+    package var withoutClaim: Bool
 
     package init(survivors: [UInt64], acceptLoss: Bool, withoutClaim: Bool = false) {
         self.survivors = survivors
         self.acceptLoss = acceptLoss
-        self.withoutClaim = withoutClaim ? true : nil
+        self.withoutClaim = withoutClaim
     }
 }
 

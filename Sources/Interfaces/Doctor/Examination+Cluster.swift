@@ -68,17 +68,11 @@ extension Examination {
             }
         }
         for id in unexamined where view.node(id)?.isAlive != false {
-            let remedy =
-                if reports.isEmpty {
-                    "Ask a node that runs this release."
-                } else if view.version < 14 {
-                    "Upgrade it if it runs an older release, or else ask it directly."
-                } else {
-                    // A report needs a new connection, while the member's health rests on those that are open.
-                    "New connections to it may be failing. Check its log, firewalls and peer certificates before any restart."
-                }
+            // A report needs a new connection, while the member's health rests on those that are open.
             add(
-                .warning, .health, on: id, "It sent no report, so only its status was checked. \(remedy)",
+                .warning, .health, on: id,
+                "It sent no report, so only its status was checked. New connections to it may be failing. "
+                    + "Check its log, firewalls and peer certificates before any restart.",
                 see: "doctor.md#nodes-that-send-no-report")
         }
     }
@@ -105,10 +99,10 @@ extension Examination {
             add(
                 .failure, .backup,
                 "The last good backup is \(backup.ageSeconds / 3600) hours old. Check the job that makes backups.", see: page)
-        } else if reports.isEmpty || view.lifecycle == nil || view.version < 14 {
+        } else if view.lifecycle == nil {
             add(
-                .warning, .backup,
-                "The last backup is unknown: that needs cluster version 14 and a readable state. Check it yourself.", see: page)
+                .warning, .backup, "The last backup is unknown, because the state cannot be read. Check it yourself.", see: page
+            )
         } else {
             add(.warning, .backup, "No good backup has been recorded. Schedule backups.", see: page)
         }

@@ -15,7 +15,7 @@ package struct Examination: Sendable {
         checkMembers()
         checkRedundancy()
         checkBackup()
-        for own in reports.isEmpty ? [status] : reports.map(\.status) {
+        for own in reports.map(\.status) {
             checkService(own)
             checkData(own)
             checkSupplies(own)

@@ -24,7 +24,7 @@ extension MetadataService {
             let lease = try await writeAsHolder(message, context) { caller, cause in
                 var grant = GrantLease(
                     account: caller.identity.owner.canonicalID, holder: caller.identity.actor, ttlMilliseconds: message.ttlMs)
-                if engine.canStore(.userLeases) { grant.user = caller.identity.leaseUser }
+                grant.user = caller.identity.leaseUser
                 grant.cause = cause
                 return grant
             }
@@ -71,8 +71,8 @@ extension MetadataService {
         inTask { () async throws(S3Error) -> RPCGetFeaturesResponse in
             _ = try await newestCaller(context)
             do throws(EngineError) {
-                let isAvailable = try await coordinator.engine.hasCoordination()
-                let isUpgraded = engine.canStore(.storeCalls)
+                // A node that is starting does not know its cluster yet. Any other answers without a quorum.
+                if !engine.runs(.oldestServed) { _ = try await engine.awaitRead(.linearizable) }
                 let directory = await coordinator.engine.leaderLink?.directory()
                 guard let epoch = coordinator.engine.publication.clusterEpoch else {
                     throw EngineError(.unavailable, "the promotion or reinstatement of this cluster is not complete")
@@ -80,9 +80,9 @@ extension MetadataService {
                 return .with {
                     if let directory { $0.describe(directory) }
                     $0.clusterEpoch = epoch
-                    $0.coordination = isAvailable
-                    ($0.transactionEnds, $0.endBefore, $0.checkEmpty) = (isUpgraded, isUpgraded, isUpgraded)
-                    ($0.versionedSetAttributes, $0.longEtags) = (isUpgraded, isUpgraded)
+                    $0.coordination = true
+                    ($0.transactionEnds, $0.endBefore, $0.checkEmpty) = (true, true, true)
+                    ($0.versionedSetAttributes, $0.longEtags) = (true, true)
                 }
             } catch { throw S3Error(error) }
         }
@@ -101,10 +101,7 @@ extension MetadataService {
                 caller async throws(S3Error) -> UInt64 in
                 var cause = caller.cause
                 cause.grounds = try await access.confirm(caller.identity)
-                do throws(EngineError) {
-                    try await coordinator.engine.requireCoordination()
-                    return try await engine.write(request(caller, cause))
-                } catch { throw S3Error(error) }
+                do throws(EngineError) { return try await engine.write(request(caller, cause)) } catch { throw S3Error(error) }
             }
         }
     }

@@ -35,8 +35,6 @@ extension MetadataService {
                     throw .invalid("a call can acknowledge at most \(MetadataOperation.batchCountMax) bodies")
                 }
                 let bucket = try request.bucketReference()
-                try await request.answering { () async throws(EngineError) in try await coordinator.engine.requireCoordination()
-                }
                 return acknowledged(try await engine.write(AcknowledgeReleased(bucket: bucket, ids: message.ids), for: request))
             })
     }

@@ -33,9 +33,8 @@ extension MetadataService {
         var replies: [MetadataReply]?
         do throws(S3Error) {
             caller = try await newestCaller(context)
-            let attempt = try id.attempt(at: message, by: caller, isCharged: engine.canStore(.allowances))
+            let attempt = try id.attempt(at: message, by: caller)
             caller.attempt = attempt
-            do throws(EngineError) { try await coordinator.engine.requireCoordination() } catch { throw S3Error(error) }
             if id.number > 0 { replies = try await fence(before: attempt, by: caller) }
         } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
         if let replies { return try await replay(replies) }
@@ -51,8 +50,8 @@ extension MetadataService {
     ) -> GRPCReply<Response> {
         do throws(S3Error) {
             guard let id = try RequestID(context) else { return answer(context, call) }
-            if id.number == 0, engine.canStore(.coordination), var caller = try? caller(context) {
-                let attempt = try id.attempt(at: message, by: caller, isCharged: engine.canStore(.allowances))
+            if id.number == 0, var caller = try? caller(context) {
+                let attempt = try id.attempt(at: message, by: caller)
                 var call = call
                 caller.attempt = attempt
                 call.recover = { error throws(S3Error) in try replay(try await recordedReplies(to: attempt, after: error)) }
@@ -127,7 +126,7 @@ private struct RequestID {
         (self.text, self.number) = (text, number)
     }
 
-    func attempt(at message: some Message, by caller: Caller, isCharged: Bool) throws(S3Error) -> RequestAttempt {
+    func attempt(at message: some Message, by caller: Caller) throws(S3Error) -> RequestAttempt {
         var options = BinaryEncodingOptions()
         options.useDeterministicOrdering = true
         guard let bytes: [UInt8] = try? message.serializedBytes(options: options) else {
@@ -139,7 +138,7 @@ private struct RequestID {
         let parameters = Self.hash([type(of: message).protoMessageName], bytes)
         return RequestAttempt(
             IdempotencyToken(high: id.high, low: id.low, parameters: parameters.high), number: number,
-            account: isCharged ? account : nil, user: isCharged ? caller.identity.leaseUser : "")
+            account: account, user: caller.identity.leaseUser)
     }
 
     /// Members of different releases must agree on it, since a retry may reach any of them.

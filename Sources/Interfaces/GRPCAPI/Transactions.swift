@@ -205,7 +205,7 @@ extension MetadataService {
         if !updates.isEmpty { try await objects.requireReadableSources(of: updates, steps[0].request) }
     }
 
-    private func update(_ message: RPCSetAttributes, _ request: ClientRequest) async throws(S3Error) -> MetadataChange {
+    private func update(_ message: RPCSetAttributes, _ request: ClientRequest) throws(S3Error) -> MetadataChange {
         let etag = EntityTag(unquoted: message.etag)
         guard etag != nil || message.etag.isEmpty && message.conditions.revision != nil else {
             throw .invalid("etag must be the object's ETag; it may be empty only with if_revision")
@@ -214,25 +214,7 @@ extension MetadataService {
             bucket: try request.bucketReference(), key: try request.objectKey(), expected: etag.map { .tag($0) } ?? .any,
             attributes: try StoredAttributes(message.attributes), keepsTags: true,
             conditions: try request.under(message.conditions).writeConditions())
-        if engine.canStore(.storeCalls) || update.expected.isLong || engine.bucketAtHand(request.bucket)?.versioning == .enabled
-        {
-            return update.change
-        }
-        // Older members know only this operation.
-        return .updateMetadata(
-            UpdateObjectMetadata(
-                bucket: update.bucket, key: update.key, expectedETag: try await expectedETag(etag, request),
-                attributes: update.attributes, keepsTags: true, conditions: update.conditions))
-    }
-
-    private func expectedETag(_ given: EntityTag?, _ request: ClientRequest) async throws(S3Error) -> EntityTag {
-        if let given { return given }
-        // If the object has another ETag by the time of the change, it has another revision too.
-        let target = try GetObject(request)
-        do throws(EngineError) { return try await engine.headObject(target).etag } catch {
-            guard error.code == .noSuchKey else { throw S3Error(error, for: request) }
-            return EntityTag(high: 0, low: 0)
-        }
+        return update.change
     }
 
     /// The step with the request by which it looks at its object. New attributes keep the bytes, as a copy does: that is reading.
@@ -269,7 +251,7 @@ extension MetadataService {
         case .put(let message): return .putObject(try await put(contents.removeFirst(), as: message.object, request))
         case .delete: return .deleteObject(try DeleteObject(request, conditions: request.writeConditions))
         case .setTags(let message): return .setObjectTagging(try tagging(message, request))
-        case .setAttributes(let message): return try await update(message, request)
+        case .setAttributes(let message): return try update(message, request)
         case .get(let message):
             return .readObject(
                 ReadObject(bucket: try request.bucketReference(), key: try request.objectKey(), withBody: !message.withoutBody))

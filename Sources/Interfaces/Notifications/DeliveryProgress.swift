@@ -44,8 +44,8 @@ struct SavedProgress {
     mutating func save(_ new: DeliveryProgress, history: UInt64, _ engine: some CoordinatedEngine) async throws(EngineError) {
         var position = new.position
         for (lane, done) in new.held where progress.held[lane] != done {
-            // A leader of an earlier release would delete the cursor.
-            guard engine.canStore(.pendingEvents) else {
+            // A leader of release 1.0.0 would delete the cursor.
+            guard engine.runs(.safeDefaults) else {
                 position = min(position, done)
                 continue
             }

@@ -30,8 +30,6 @@ package struct Notifier<Engine: CoordinatedEngine>: Sendable {
                 return try await delivery?.step() ?? .idle
             } catch {
                 end(&delivery, to: target)
-                // A new cluster has no change feed in its first second.
-                if error == .olderMembers { return .idle }
                 throw error
             }
         } standBy: { delivery in

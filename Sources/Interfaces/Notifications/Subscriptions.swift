@@ -135,7 +135,7 @@ struct Subscriptions {
             return (record, try reader.metadata.documents(of: record)[.notification])
         }
         // At an earlier cluster version, a deleted bucket leaves no rules in the feed.
-        guard let (record, document) = found else { return engine.canStore(.pendingEvents) ? nil : known }
+        guard let (record, document) = found else { return engine.runs(.safeDefaults) ? nil : known }
         return parse(document, version: record.documents, owner: record.owner.canonicalID, from: .present(id))
     }
 

@@ -49,8 +49,6 @@ extension ObjectOperations {
     }
 
     package func newCipherAtHand(_ wanted: EncryptionRequest) throws(S3Error) -> ObjectCipher? {
-        // The engine would refuse it too, but only after all of the body has come.
-        guard engine.canStore(.controls) else { throw S3Error(EngineError.olderMembers) }
         let dataKey = ObjectCipher.newDataKey()
         if let customerKey = wanted.customerKey {
             return wanted.cipher(dataKey, WrappedKey(provider: .customer, name: "", ciphertext: customerKey.wrapping(dataKey)))

@@ -24,8 +24,7 @@ extension ObjectOperations {
         return SetObjectTagging.unwrap(try await make(change.change, after: check, ifStill: info, request))
     }
 
-    /// Makes a change that the object's tags allowed, if it has them still: its owner may have put another one in its place. While some
-    /// members are of an older release, that is not looked at, as it was not in theirs.
+    /// Makes a change that the object's tags allowed, if it has them still: its owner may have put another one in its place.
     /// - Throws: `.accessChanged`, so that it is decided again.
     @discardableResult
     package func make(
@@ -36,11 +35,7 @@ extension ObjectOperations {
         // Older versions are not replaced.
         if let object, object.isLatest { guards = [.checkObject(try CheckObject(object, of: request))] }
         let outcome = try await request.answering { () async throws(EngineError) in
-            do throws(EngineError) { return try await engine.commitOnce(guards + changes) } catch {
-                guard error == .olderMembers, check == nil, request.attempt == nil else { throw error }
-                guards = []
-                return try await engine.commit(changes)
-            }
+            try await engine.commitOnce(guards + changes)
         }
         switch outcome {
         case .committed(let replies): return replies[replies.count - 1]

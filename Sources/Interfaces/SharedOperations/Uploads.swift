@@ -62,15 +62,10 @@ extension ObjectOperations {
         _ = try await write(naming: content.body, admitted) { request throws(S3Error) -> PutPart in
             PutPart(
                 upload: try request.uploadReference(), number: number, body: stored, etag: etag,
-                checksum: content.digests.checksum, crc64: getsDefaultChecksum(info) ? content.digests.crc64 : nil)
+                checksum: content.digests.checksum, crc64: info.getsDefaultChecksum ? content.digests.crc64 : nil)
         }
         let size = cipher.flatMap { _ in CipherLayout.size(ofStored: stored.byteCount) } ?? stored.byteCount
         return (ObjectPart(number: number, size: size, etag: etag, checksum: content.digests.checksum), info)
-    }
-
-    /// Whether a new part of the upload keeps its CRC64NVME, of which the object's is made.
-    package func getsDefaultChecksum(_ upload: MultipartUploadInfo) -> Bool {
-        upload.checksumAlgorithm == nil && engine.canStore(.moreChecksums)
     }
 
     /// What an upload was started with, for a request that goes on with it.
@@ -110,4 +105,9 @@ extension ObjectOperations {
 extension ClientRequest {
     /// Whether a completion must look its upload up first: its owner, its lock or its encryption may refuse the caller.
     package var dependsOnUpload: Bool { ownership != .bucketOwnerEnforced || right?.dependsOnObject == true }
+}
+
+extension MultipartUploadInfo {
+    /// Whether a new part keeps its CRC64NVME, of which the object's is made.
+    package var getsDefaultChecksum: Bool { checksumAlgorithm == nil }
 }

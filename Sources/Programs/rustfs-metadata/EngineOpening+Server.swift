@@ -83,7 +83,7 @@ extension ClusterConfiguration {
         bodyKeeper.scrubPeriodMilliseconds = bodies.scrubPeriodSeconds > 0 ? UInt64(bodies.scrubPeriodSeconds) * 1000 : nil
     }
 
-    /// Makes a build say that it knows other rules than it does, older ones or newer ones that are like its newest: so that a test has two builds.
+    /// Makes this build claim another version, so that a test has two builds. A cluster refuses one below `oldestServed`.
     fileprivate static var versionForTests: ClusterVersion? {
         let number = ProcessInfo.processInfo.environment["RUSTFS_TEST_CLUSTER_VERSION"].flatMap { UInt32($0) }
         return number.flatMap { $0 >= 1 ? ClusterVersion($0) : nil }

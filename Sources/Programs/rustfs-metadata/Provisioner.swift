@@ -53,8 +53,8 @@ struct Provisioner<Engine: ObjectEngine>: Sendable {
             context.succeed()
         }
         progress.idleCount += 1
-        // An older node keeps no records, and would bring back what they leave deleted.
-        if let cluster = engine as? ReplicatedEngine, cluster.node.clusterVersion < .safeDefaults {
+        // A node of release 1.0.0 keeps no records, and would bring back what they leave deleted.
+        if !engine.runs(.safeDefaults) {
             if progress.idleCount == Self.idleCountMax, !wanted.isEmpty {
                 logger.notice("Bootstrap waits until all nodes are upgraded")
             }

@@ -46,9 +46,7 @@ struct SupplyWatch: Sendable {
             let status = await engine.node.status()
             if status.role == .leader {
                 (search.leaderSamples, search.attemptsLeft) = ([], 0)
-            } else if status.leader != nil, status.version >= ClusterVersion.takeover.rawValue,
-                context.clock.now >= search.callAt
-            {
+            } else if status.leader != nil, context.clock.now >= search.callAt {
                 search.attemptsLeft = max(0, search.attemptsLeft - 1)
                 if let bytes = await engine.leadersKeySamples(), let answer = try? KeySamples(document: bytes) {
                     (search.leaderSamples, search.attemptsLeft) = (answer.keys, 0)
@@ -59,7 +57,7 @@ struct SupplyWatch: Sendable {
             let verdict = await search.audit.verdict(leaderSamples: search.leaderSamples)
             if Task.isCancelled { return .notDue }
             engine.offer(keySamples: KeySamples(verdict.samples).encode())
-            let awaitsLeader = search.attemptsLeft > 0 && status.version >= ClusterVersion.takeover.rawValue
+            let awaitsLeader = search.attemptsLeft > 0
             // Its own worker may not have seen the state yet, and the check must not pass before.
             engine.node.report(isMasterKeyMissing: keys.isMasterKeyMissing)
             engine.node.report(Lacks(verdict).union(awaitsLeader ? .check : []), among: [.keys, .check])

@@ -36,24 +36,23 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         // Also for joining and leaving the queue, even if nothing is left to change by then.
         let priority = edit.priority
         // Changes of one node that share a version would only refuse each other.
-        let scope: AccessOwner = engine.canStore(.accessScopes) ? owner : .cluster
-        let worker = workers[scope.name]
+        let worker = workers[owner.name]
         await worker.turn.lock(isUrgent: isUrgent)
         defer { worker.turn.unlock() }
         var lostTime = Duration.zero
         for attempt in 0..<Self.attemptCountMax {
-            let hasLost = (attempt > 1 || lostTime > .seconds(1)) && scope != .cluster
+            let hasLost = (attempt > 1 || lostTime > .seconds(1)) && owner != .cluster
             // This node has applied the change that was faster, so there is no need to ask the leader.
-            let records = try await awaitTurn(of: scope, hasLost: hasLost, lostTime: lostTime, priority, worker)
+            let records = try await awaitTurn(of: owner, hasLost: hasLost, lostTime: lostTime, priority, worker)
             let start = ContinuousClock.now
             if attempt > 0 || records.version != decided.version {
                 decided = records
                 edit = await decide(records)
             }
-            let changes = edit.changes + EditorQueue(of: scope, in: records).advancing
+            let changes = edit.changes + EditorQueue(of: owner, in: records).advancing
             if changes.isEmpty { return edit.answer }
             var request = engine.changeAccess(changes, of: owner, in: records)
-            if request.owner != nil, let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
+            if let grounds = edit.grounds { request.cause = ChangeCause(actor: "", grounds: grounds) }
             if try await write(request, edit.changes.isEmpty ? priority : edit.priority) { return edit.answer }
             lostTime += start.duration(to: .now)
         }

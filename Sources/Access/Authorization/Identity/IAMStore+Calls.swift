@@ -97,8 +97,6 @@ extension IAMStore {
             seal: { secret, accessKeyID in seal(Array(secret.utf8), accessKeyID) },
             sessionToken: { session in Base64.encode(seal(session.encode(), SecretSealer.sessionContext)) })
         request.configuredAccount = { [accounts] in accounts.configuredAccount(accessKey: $0) }
-        request.canStoreWiderPolicies = engine.canStore(.widerPolicies)
-        request.allowsLongerTokens = engine.canStore(.accessScopes)
         request.issuers = webIdentities?.issuers ?? []
         request.context = call.context
         request.simulator = call.simulator

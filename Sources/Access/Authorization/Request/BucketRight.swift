@@ -52,7 +52,7 @@ package struct BucketRight: Sendable {
         }
     }
 
-    /// Makes a write with this right depend on more than its own decision has read. Needs `StoredFeature.accessScopes`.
+    /// Makes a write with this right depend on more than its own decision has read.
     package mutating func add(_ more: AccessGrounds) {
         var all = grounds ?? more
         all.add(more)

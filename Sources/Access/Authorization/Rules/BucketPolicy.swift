@@ -48,12 +48,6 @@ extension BucketPolicy {
         }
         // A user may have been made on another node a moment ago.
         try await engine.awaitNewest()
-        let wider = engine.canStore(.widerPolicies) ? nil : policy.newerThanVersion8
-        if !engine.canStore(.coordination), let feature = wider ?? policy.newerThanVersion10 {
-            var refusal = S3Error(EngineError.olderMembers)
-            refusal.message = IAMError.olderMembers(lack: feature).message
-            throw refusal
-        }
         let owners = accounts.owners
         for id in policy.canonicalUsers where accounts.owner(canonicalID: id) == nil {
             throw .malformedPolicy("Invalid principal in policy: there is no account \"CanonicalUser\":\"\(id)\"")

@@ -20,10 +20,7 @@ extension RaftNode {
     private static let pollInterval = Duration.milliseconds(50)
 
     /// Has every member check its store at or after the entry, and waits for those that are heard from, until the time is over.
-    ///
-    /// - Returns: nil: the cluster's version is too old for that.
-    package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]? {
-        guard clusterVersion >= .deepVerification else { return nil }
+    package func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict] {
         let deadline = BootClock.now.adding(milliseconds: timeoutMilliseconds)
         // A member that has just started has not reported yet.
         let patience = BootClock.now.adding(milliseconds: configuration.replica.unreachableMilliseconds)

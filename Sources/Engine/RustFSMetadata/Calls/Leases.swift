@@ -43,8 +43,7 @@ extension MetadataEngine {
         let owner = core.owner.canonicalID
         let request = GrantLease(account: owner, holder: owner, ttlMilliseconds: UInt64(timeToLive.milliseconds))
         return try await answering { () async throws(EngineError) in
-            try await engine.requireCoordination()
-            return LeaseID(rawValue: try await engine.write(request))
+            LeaseID(rawValue: try await engine.write(request))
         }
     }
 

@@ -115,7 +115,7 @@ private func require(_ condition: Bool, _ property: String, _ problem: String) t
 }
 
 extension MetadataError {
-    fileprivate static func configuration(_ property: String, _ problem: String) -> MetadataError {
+    static func configuration(_ property: String, _ problem: String) -> MetadataError {
         MetadataError(.invalidConfiguration, "\(property) \(problem)")
     }
 }

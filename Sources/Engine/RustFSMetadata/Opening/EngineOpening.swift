@@ -6,6 +6,7 @@ package import FileAccess
 import FoundationEssentials
 import KeyValueStore
 import Logging
+import MetadataState
 import NIOPosix
 import PeerTransport
 import Raft
@@ -117,6 +118,12 @@ package enum EngineOpening {
     package static func settings(
         _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
     ) throws -> ReplicatedEngineConfiguration {
+        guard cluster.version >= .oldestServed else {
+            throw MetadataError.configuration(
+                "cluster.version",
+                "is \(cluster.version), but this release serves only from cluster version \(ClusterVersion.oldestServed); remove the limit"
+            )
+        }
         let listen = try NetworkAddress(parsing: cluster.listenAddress ?? cluster.ownAddress, emptyHost: "0.0.0.0")
         let paths = configuration.paths
         var node = RaftNodeConfiguration(

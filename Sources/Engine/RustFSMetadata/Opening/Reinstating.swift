@@ -10,8 +10,8 @@ extension ReplicatedMetadataEngine {
     ///   - directory: The node's data directory.
     ///   - clusterID: The cluster to give up, with all its writes. Only a frozen node can do without it. The error
     ///     for a superseded node names it. If the node never heard of that cluster and its id is lost, pass 0.
-    ///     Its nodes stop when they learn that this node's cluster serves again, and keep their data. Below cluster
-    ///     version 14 you must stop them yourself.
+    ///     Its nodes stop when they learn that this node's cluster serves again, and keep their data. If they run a
+    ///     release before 1.0.0, you must stop them yourself.
     /// - Throws: ``MetadataError/Code/membershipRefused`` if the node has already left its old cluster.
     public static func reinstate(directory: String, abandoning clusterID: UInt64? = nil) async throws(MetadataError) {
         let directory = AbsolutePath.of(directory)

@@ -26,7 +26,7 @@ extension AdminRoute {
         event: { call, _ in
             guard let request = try? PromotionRequest(call.body) else { return nil }
             let survivors = request.survivors.map { "\($0)" }.joined(separator: ",").prefix(256)
-            let claim = request.withoutClaim == true ? " without_claim=true" : ""
+            let claim = request.withoutClaim ? " without_claim=true" : ""
             return AuditEvent(
                 action: "promote", target: "survivors=\(survivors) accept_loss=\(request.acceptLoss)\(claim)")
         }
@@ -74,7 +74,7 @@ extension ReplicatedEngine {
         do throws(PromotionRefusal) {
             let survivors = request.survivors.map { NodeID($0) }
             let outcome = try await promote(
-                survivors: survivors, acceptsLoss: request.acceptLoss, skipsClaim: request.withoutClaim == true)
+                survivors: survivors, acceptsLoss: request.acceptLoss, skipsClaim: request.withoutClaim)
             return PromotionDocument(outcome, at: clusterTime)
         } catch {
             let message = error.description.asSentence

@@ -23,12 +23,7 @@ extension AdminRoute {
         guard isDeep else { return AdminJSON.encode(document) }
         let (timeout, spent) = (try call.timeoutMilliseconds(), UInt64((ContinuousClock.now - began) / .milliseconds(1)))
         let rest = timeout - min(timeout, spent)
-        guard let verdicts = await (try call.cluster).checkStores(at: comparison.index, timeoutMilliseconds: rest) else {
-            throw AdminError(
-                .conflict, "UnsupportedVersion",
-                "A deep verification needs cluster version \(ClusterVersion.deepVerification): upgrade all members first.")
-        }
-        document.add(verdicts)
+        document.add(await (try call.cluster).checkStores(at: comparison.index, timeoutMilliseconds: rest))
         return AdminJSON.encode(document)
     }
 }

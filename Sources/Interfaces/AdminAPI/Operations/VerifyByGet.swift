@@ -1,7 +1,7 @@
 import NIOHTTP1
 
 extension AdminRoute {
-    /// How earlier releases of `rustfs-admin` ask for `verify`. It writes to the log, so no foreign web page may cause it.
+    /// The documented GET form of `verify`. It writes to the log, so no foreign web page may cause it.
     static let verifyByGet = AdminRoute(
         .GET, verify.path, action: verify.action, audit: .always, refusesCrossSite: true,
         perform: { call throws(AdminError) in

@@ -1,7 +1,6 @@
 import Foundation
 import MetadataState
 import S3Requests
-import Synchronization
 import TextFormats
 
 /// Encryption and object lock are enabled before the objects are copied. The default retention and the lifecycle rules follow
@@ -43,15 +42,9 @@ extension BucketCopy {
         }
     }
 
-    func destination(_ bucket: String, _ controls: Destination.Controls, _ journal: CopyJournal) async throws -> Destination {
-        let isNewEnough = try await unlessOlder {
-            let refusal = await target.refusal(of: BucketEncryption.Default(kind: .managed).headers, in: bucket)
-            if let refusal, refusal.isFromOlderRelease { throw refusal }
-        }
-        let isOlder = !isNewEnough && !controls.hasLock
-        let destination = Destination(target, bucket: bucket, controls: controls, isOlder: isOlder, journal: journal, log: log)
-        if !isOlder, let refusal = await target.refusal(of: [Destination.timeHeader: ISODate.text(milliseconds: 0)], in: bucket)
-        {
+    func destination(_ bucket: String, _ controls: Destination.Controls, _ journal: CopyJournal) async -> Destination {
+        let destination = Destination(target, bucket: bucket, controls: controls, journal: journal, log: log)
+        if let refusal = await target.refusal(of: [Destination.timeHeader: ISODate.text(milliseconds: 0)], in: bucket) {
             destination.stopKeepingTimes(after: refusal)
         }
         return destination
@@ -147,29 +140,11 @@ extension BucketCopy {
         }
     }
 
-    /// A destination that is too old for a setting, or a key that may not set it, does not stop the migration.
+    /// A key that may not set it does not stop the migration.
     private func carry(_ name: String, of bucket: String, _ body: () async throws -> Void) async throws {
-        var reason = Destination.olderRelease
-        do { if try await retrying({ try await unlessOlder(body) }) { return } } catch let error as MigrationError
-            where error.status == 403
-        {
-            reason = error.description
-        }
-        log.remark(
-            "\(bucket)?\(name)",
-            "this setting is not copied\(name == "object-lock" ? ", so objects may NOT BE LOCKED" : ""): \(reason)")
-    }
-
-    /// - Returns: false if the destination is too old for it. A cluster that has just started says so too, for a moment.
-    private func unlessOlder(_ body: () async throws -> Void) async throws -> Bool {
-        while true {
-            do {
-                try await body()
-                return true
-            } catch let error as MigrationError where error.isFromOlderRelease {
-                guard error.isTransient, startupSecondsLeft.subtract(1, ordering: .relaxed).newValue >= 0 else { return false }
-                try await Task.sleep(for: .seconds(1))
-            }
+        do { try await retrying { try await body() } } catch let error as MigrationError where error.status == 403 {
+            let consequence = name == "object-lock" ? ", so objects may NOT BE LOCKED" : ""
+            log.remark("\(bucket)?\(name)", "this setting is not copied\(consequence): \(error.description)")
         }
     }
 }

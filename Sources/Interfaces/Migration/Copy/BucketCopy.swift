@@ -33,8 +33,6 @@ package final class BucketCopy: Sendable {
     let options: Options
     /// How many keys each bucket has by the source's own statistics, as far as it tells.
     let keyCounts = Mutex<[String: Int]>([:])
-    /// How much longer the run waits for a cluster that may only be starting, before it takes it for an older release.
-    let startupSecondsLeft = Atomic(3)
     private let outageCount = Atomic(0)
 
     package init(from source: S3Client, to target: S3Client, options: Options, log: MigrationLog) {
@@ -75,11 +73,7 @@ package final class BucketCopy: Sendable {
 
     /// Declares that a bucket needs its read-through source no more, so that nodes without that source serve it.
     package static func endReadThrough(of bucket: String, at target: S3Client) async throws {
-        do {
-            try await target.send(.init(method: .PUT, bucket: bucket, query: ["endReadThrough": ""]))
-        } catch let error as MigrationError where error.status == 501 {
-            // A node of an earlier release, whose cluster marks no bucket.
-        }
+        try await target.send(.init(method: .PUT, bucket: bucket, query: ["endReadThrough": ""]))
     }
 
     private func copy(_ bucket: String, existing: [String], _ journal: CopyJournal) async throws {
@@ -129,7 +123,7 @@ package final class BucketCopy: Sendable {
             try await takeUnlisted(after: theirs, in: bucket) { [self] in try await settle($0, in: bucket) }
             return try await confirm(theirs, of: bucket, isReadThrough: true)
         }
-        let destination = try await destination(bucket, controls, journal)
+        let destination = await destination(bucket, controls, journal)
         let clock = options.overwrites ? await SourceClock.measure(source, against: target, bucket: bucket) : SourceClock()
         var ours = SourceListing(target, bucket: bucket, withVersions: true)
         var surplus = Set<ObjectKey>()

@@ -20,23 +20,20 @@ final class Destination: Sendable {
     }
 
     static let timeHeader = "x-amz-rustfs-last-modified"
-    static let olderRelease = "a node of this service runs an older release"
 
     let client: S3Client
     let bucket: String
     let controls: Controls
-    /// The cluster can neither encrypt nor keep a time.
-    let isOlder: Bool
     let journal: CopyJournal
     private let log: MigrationLog
     private let state = Mutex((keepsTimes: true, remarks: Set<String>(), knownKeys: Set<String>()))
 
-    init(_ client: S3Client, bucket: String, controls: Controls, isOlder: Bool, journal: CopyJournal, log: MigrationLog) {
+    init(_ client: S3Client, bucket: String, controls: Controls, journal: CopyJournal, log: MigrationLog) {
         self.journal = journal
-        (self.client, self.bucket, self.controls, self.isOlder, self.log) = (client, bucket, controls, isOlder, log)
+        (self.client, self.bucket, self.controls, self.log) = (client, bucket, controls, log)
     }
 
-    var keepsTimes: Bool { !isOlder && state.withLock { $0.keepsTimes } }
+    var keepsTimes: Bool { state.withLock { $0.keepsTimes } }
 
     func remark(_ text: String) {
         if state.withLock({ $0.remarks.insert(text).inserted }) { log.remark(bucket, text) }
@@ -45,15 +42,11 @@ final class Destination: Sendable {
     /// Stops sending modification times if the error says that they are refused. - Returns: whether it does.
     @discardableResult
     func stopKeepingTimes(after error: MigrationError) -> Bool {
-        let isDenied = error.status == 403 && error.description.contains("s3:ReplicateObject")
-        guard isDenied || error.isFromOlderRelease else { return false }
+        guard error.status == 403, error.description.contains("s3:ReplicateObject") else { return false }
         state.withLock { $0.keepsTimes = false }
-        remarkNewTimes(isDenied ? "the key lacks the permission s3:ReplicateObject" : Self.olderRelease)
+        remark(
+            "the copies get new modification times and therefore expire later: the key lacks the permission s3:ReplicateObject")
         return true
-    }
-
-    private func remarkNewTimes(_ reason: String) {
-        remark("the copies get new modification times and therefore expire later: \(reason)")
     }
 
     /// Whether the bucket's default retention would lock the copy although its original has no retention.
@@ -62,11 +55,6 @@ final class Destination: Sendable {
     /// For the PutObject or CreateMultipartUpload that makes the copy.
     func headers(for object: SourceObject) async throws -> [String: String] {
         var headers = object.headers
-        if isOlder {
-            remarkNewTimes(Self.olderRelease)
-            if object.head.encryption != nil { remark("encrypted objects are stored UNENCRYPTED: \(Self.olderRelease)") }
-            return headers
-        }
         if state.withLock({ $0.keepsTimes }) { headers[Self.timeHeader] = object.keptMilliseconds.map(ISODate.text) }
         if let encryption = object.head.encryption {
             if !state.withLock({ $0.knownKeys.contains(encryption.keyID) }) {
@@ -137,12 +125,6 @@ extension BucketEncryption.Default {
 }
 
 extension MigrationError {
-    /// The node that answered does not know the feature, or another member of its cluster does not.
-    var isFromOlderRelease: Bool {
-        code == "NotImplemented" && description.contains("is not implemented")
-            || status == 503 && description.contains("older release")
-    }
-
     static func missingKey(_ keyID: String) -> MigrationError {
         MigrationError("this service has no encryption key '\(keyID)': add a key of that name to its keyring or to Vault")
     }

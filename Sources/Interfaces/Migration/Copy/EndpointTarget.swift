@@ -57,7 +57,7 @@ actor EndpointTarget: CopyTarget {
         }
         var headers = try await destination.headers(for: object)
         // The object would get this checksum anyway, but the answers for its parts would not have it.
-        if !destination.isOlder { headers["x-amz-checksum-algorithm"] = "CRC64NVME" }
+        headers["x-amz-checksum-algorithm"] = "CRC64NVME"
         let request = S3Client.Request(method: .POST, bucket: bucket, key: key, query: ["uploads": ""], headers: headers)
         guard let id = try await client.document("InitiateMultipartUploadResult", request).value("UploadId") else {
             throw MigrationError("the upload has no id")

@@ -24,20 +24,16 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     func locks(_ object: SourceObject) -> Bool { bucket.info.controls.hasLock && object.isLocked }
 
     func put(_ object: SourceObject, _ bytes: SourceBytes) async throws {
-        // The source's checksum if all members can read it, and else the one that every upload gets.
-        let kept = bytes.checks.checksum.flatMap {
-            $0.algorithm.needsMoreChecksums && !engine.canStore(.moreChecksums) ? nil : $0
-        }
         let attributes = try object.attributes()
         let cipher = try await prepare(object)
         let body = try await store(bytes, cipher, part: 0)
         let (md5, crc64) = await (bytes.md5, bytes.crc64)
-        let masked = cipher?.storing(kept ?? crc64)
+        let masked = cipher?.storing(bytes.checks.checksum ?? crc64)
         // Any ETag will do with SSE-KMS, and the write that waits for this copy may have the source's in its condition.
         let etag = cipher != nil && object.head.encryption?.kind == .named ? object.etag : cipher?.etag(for: md5) ?? md5
         let put = PutObject(
             bucket: bucket.reference, key: key, body: body, etag: etag,
-            checksum: cipher == nil ? kept ?? crc64 : masked?.checksum,
+            checksum: cipher == nil ? bytes.checks.checksum ?? crc64 : masked?.checksum,
             attributes: attributes, owner: bucket.info.owner, conditions: conditions,
             protection: protection(of: object, masked?.encryption))
         do { try await commit([.putObject(put)] + removingPlaceholder(of: object)) } catch let error as EngineError
@@ -60,7 +56,7 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     func putPart(_ number: UInt16, _ bytes: SourceBytes, of upload: Upload) async throws -> CompletedPart {
         let body = try await store(bytes, upload.cipher, part: number)
         let (md5, checksum) = await (bytes.md5, bytes.crc64)
-        let (etag, crc64) = (upload.cipher?.etag(for: md5) ?? md5, engine.canStore(.moreChecksums) ? checksum?.crc : nil)
+        let (etag, crc64) = (upload.cipher?.etag(for: md5) ?? md5, checksum?.crc)
         try await engine.write(
             PutPart(upload: upload.reference, number: number, body: body, etag: etag, checksum: nil, crc64: crc64))
         return CompletedPart(number: number, etag: .tag(etag), checksum: nil)
@@ -105,10 +101,6 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
         let settings = try BucketEncryption(
             document: try await engine.getBucketDocuments(bucket.reference, read: .eventual)[.encryption])
         guard let wanted = object.head.encryption ?? settings?.byDefault else { return nil }
-        guard engine.canStore(.controls) || settings != nil else {
-            bucket.logger.warning("Storing an encrypted object unencrypted, because a member runs an older release")
-            return nil
-        }
         guard let keys = bucket.keys else { throw MigrationError("it must be encrypted, and this node has no keys") }
         let dataKey = ObjectCipher.newDataKey()
         let wrapped: WrappedKey
@@ -129,9 +121,7 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     private func protection(of object: SourceObject, _ encryption: ObjectEncryption?) -> ObjectProtection? {
         var lock = bucket.info.controls.hasLock ? object.head.lock : ObjectLock()
         if needsPlaceholder(object) { lock.retention = Retention(mode: .governance, untilMilliseconds: 0) }
-        return ObjectProtection(
-            lock: lock, encryption: encryption, originalMilliseconds: engine.canStore(.controls) ? object.keptMilliseconds : nil
-        )
+        return ObjectProtection(lock: lock, encryption: encryption, originalMilliseconds: object.keptMilliseconds)
     }
 
     /// Only a retention of its own keeps the bucket's default, which may be set at any moment, from locking an old object anew.

@@ -151,9 +151,7 @@ extension S3Operations {
     }
 
     func deleteBucketOwnershipControls(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        // An older member would misread the document, so until all are upgraded the call does what it does on those members.
-        guard engine.canStore(.widerPolicies) else { return try await set(.bucketOwnerEnforced, request, status: .noContent) }
-        return try await store(.ownershipControls, ObjectOwnership.deletedDocument, request, status: .noContent)
+        try await store(.ownershipControls, ObjectOwnership.deletedDocument, request, status: .noContent)
     }
 
     private func storedText(_ kind: BucketDocumentKind, _ request: S3Request) async throws(S3Error) -> String {

@@ -41,7 +41,7 @@ extension S3Operations {
         var bucket = try request.bucketReference()
         let caller = request.identity.owner.canonicalID
         // No document can forbid this to the owner's root user, so a guest must not prevent it by changing them all the time.
-        if request.identity.isRoot, caller == request.facts.bucketOwner.canonicalID, engine.canStore(.accessScopes) {
+        if request.identity.isRoot, caller == request.facts.bucketOwner.canonicalID {
             bucket = BucketReference(name: bucket.name, requiredOwner: caller)
             bucket.ignoresDocuments = true
         }
@@ -139,9 +139,7 @@ extension S3Operations {
     // MARK: Read-through
 
     func endReadThrough(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        // Older members do not know this kind of document, so they could not remove it either.
-        if try await stored(.readThrough, request).isEmpty { return HTTPResponse(status: .ok, headers: [:]) }
-        return try await store(.readThrough, [], request, status: .ok)
+        try await store(.readThrough, [], request, status: .ok)
     }
 
     // MARK: Documents

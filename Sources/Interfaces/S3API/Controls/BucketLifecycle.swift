@@ -44,15 +44,7 @@ extension S3Operations {
     }
 
     func deleteBucketLifecycle(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await removeIfPresent(.lifecycle, request)
-    }
-
-    /// For a kind of document that older members do not know. Removing it succeeded in their releases too.
-    func removeIfPresent(_ kind: BucketDocumentKind, _ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        if !engine.canStore(.controls), try await stored(kind, request).isEmpty {
-            return HTTPResponse(status: .noContent, headers: [:])
-        }
-        return try await store(kind, [], request, status: .noContent)
+        try await store(.lifecycle, [], request, status: .noContent)
     }
 
     // MARK: Headers

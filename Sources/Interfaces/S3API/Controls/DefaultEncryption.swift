@@ -39,7 +39,7 @@ extension S3Operations {
     }
 
     func deleteBucketEncryption(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await removeIfPresent(.encryption, request)
+        try await store(.encryption, [], request, status: .noContent)
     }
 }
 

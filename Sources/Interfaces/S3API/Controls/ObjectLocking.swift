@@ -99,7 +99,7 @@ extension S3Operations {
     /// Nil unless the request asks to bypass governance mode and its caller may. The header alone changes nothing.
     func governanceBypass(_ headers: HTTPHeaders, by request: ClientRequest) throws(S3Error) -> LockRelease? {
         guard let value = headers.first(name: "x-amz-bypass-governance-retention"), ASCIICase.equal(value, "true"),
-            engine.canStore(.controls), try access.allows(.bypassGovernanceRetention, by: request)
+            try access.allows(.bypassGovernanceRetention, by: request)
         else { return nil }
         return LockRelease(bypassesGovernance: true)
     }

@@ -17,9 +17,6 @@ extension S3Operations {
         guard var configuration = asked else { throw .malformedXML }
         // First of all: strangers make nobody hear of anything.
         let old = try NotificationConfiguration(stored: try await stored(.notification, request))
-        // Older members could not read the document.
-        let namesExpiry = configuration.rules.contains { $0.events.contains { $0.hasPrefix("s3:LifecycleExpiration:") } }
-        if namesExpiry, !engine.canStore(.controls) { throw S3Error(EngineError.olderMembers) }
         if !configuration.rules.isEmpty {
             try await test(configuration, request)
             // Behind what is committed now, and before the document: nothing that follows it is missed.

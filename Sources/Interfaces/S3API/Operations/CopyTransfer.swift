@@ -49,14 +49,11 @@ extension S3Operations {
         return try await objects.write(naming: body, first) { admitted async throws(S3Error) -> Change in
             defer { isRepeated = true }
             var (facts, right) = (admitted, reading.right)
-            let hasGrounds = engine.canStore(.accessScopes)
-            if isRepeated || right?.dependsOnObject == true || !hasGrounds && reading.isDecidedByPolicies {
+            if isRepeated || right?.dependsOnObject == true {
                 right = try await newestRight(to: source, of: reading)
             }
-            if hasGrounds {
-                facts.right?.add(AccessGrounds(documents: right?.documents, of: reading.bucket))
-                if let grounds = right?.grounds { facts.right?.add(grounds) }
-            }
+            facts.right?.add(AccessGrounds(documents: right?.documents, of: reading.bucket))
+            if let grounds = right?.grounds { facts.right?.add(grounds) }
             return try await make(request.with(facts), isRepeated)
         }
     }

@@ -51,15 +51,12 @@ extension S3Operations {
         newest.facts.read = .linearizable
         for _ in 0..<Self.tagChangeAttemptCountMax {
             let old = try await bucketTags(newest)
-            var swap = SetBucketTagging(bucket: try request.bucketReference(), tags: try change(old), expected: old)
+            let swap = SetBucketTagging(bucket: try request.bucketReference(), tags: try change(old), expected: old)
             if swap.tags.elementsEqual(old, by: { $0.isSame(as: $1) }) { return }
             let isMade = try await request.answering { () async throws(EngineError) in
                 do throws(EngineError) { try await engine.write(swap) } catch {
-                    if error.code == .preconditionFailed { return false }
-                    guard error == .olderMembers else { throw error }
-                    // They cannot compare. To refuse instead would stop Terraform, which worked with their release.
-                    swap.expected = nil
-                    try await engine.write(swap)
+                    guard error.code == .preconditionFailed else { throw error }
+                    return false
                 }
                 return true
             }

@@ -28,7 +28,7 @@ extension S3Operations {
         guard byteCount <= Self.copiedPartByteCountMax else {
             throw .entityTooLarge(proposed: byteCount, byteCountMax: Self.copiedPartByteCountMax)
         }
-        let isDefault = objects.getsDefaultChecksum(started)
+        let isDefault = started.getsDefaultChecksum
         let digests = PartDigests(of: info, range, algorithm: isDefault ? .crc64nvme : started.checksumAlgorithm)
         let (body, hasher) = try await copyBytes(
             range, from: reader, digests.hasher, request, cipher: cipher, storageClass: started.storageClass, part: number)

@@ -47,10 +47,6 @@ extension ObjectOperations {
         _ body: BodyToStore, of request: ClientRequest, computing algorithm: ChecksumAlgorithm? = nil,
         part: UInt16 = 0, beforeStoring: () async throws(S3Error) -> (cipher: ObjectCipher?, storageClass: String?)
     ) async throws(S3Error) -> (content: ReceivedContent, request: ClientRequest) {
-        // The engine would refuse it too, but only after all of the body has come.
-        if body.promised?.needsMoreChecksums == true, !engine.canStore(.moreChecksums) {
-            throw S3Error(EngineError.olderMembers, for: request)
-        }
         var hasher = ContentHasher(md5: false, checksum: algorithm)
         switch body.bytes {
         case .collected(let bytes, var digests):
@@ -141,8 +137,7 @@ extension ObjectOperations {
             let change: Change
             do throws(S3Error) {
                 if repetitionCount > 0 { request = try await access.decidedAgain(request) }
-                let mayRepeat = repetitionCount < AccessDecider<Engine>.repetitionCountMax
-                request.right?.keepsBody = mayRepeat && engine.canStore(.accessScopes)
+                request.right?.keepsBody = repetitionCount < AccessDecider<Engine>.repetitionCountMax
                 change = try await make(request)
             } catch {
                 await engine.discardBody(stored)

@@ -163,9 +163,9 @@ struct CreateSnapshot: AdminCommand {
     private func write(on node: AdminClient) async throws(AdminFailure) {
         var request = SnapshotFileRequest(
             path: path, withData: hasData, rateMib: rateMib, consistency: consistency, skipLost: skipLost ? true : nil)
-        if withoutClaim { request.withoutClaim = true }
+        (request.withoutClaim, request.selfContained) = (withoutClaim, selfContained)
+        // Release 1.0.0 refuses this field.
         if withoutCopy { request.withoutCopy = true }
-        if selfContained { request.selfContained = true }
         let begun = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
         let file = try AdminClient.decode(SnapshotExportDocument.self, begun).path
         let (export, bytes) = try await follow("writing the snapshot", at: "/metadata/snapshots") {

@@ -11,9 +11,8 @@ struct DoctorCommand: AdminCommand {
         var examined: [UInt64]
         var unexamined: [UInt64]
         var adminVersion = Version.ofBuild
-        /// Only in a bundle, which has the status if there are no reports.
+        /// Only in a bundle.
         var reports: [DiagnosisDocument.Report]?
-        var status: ClusterStatusDocument?
     }
 
     static let configuration = CommandConfiguration(
@@ -39,16 +38,14 @@ struct DoctorCommand: AdminCommand {
             findings: examination.findings, examined: reports.map(\.status.nodeId).sorted(), unexamined: examination.unexamined)
         if bundle != "-" { connection.output.show(json: AdminJSON.encode(outcome), lines: lines(outcome)) }
         if let bundle {
-            (outcome.reports, outcome.status) = (reports, reports.isEmpty ? status : nil)
+            outcome.reports = reports
             try save(AdminJSON.encode(outcome, isPretty: true), to: bundle)
         }
         if outcome.findings.contains(where: { $0.severity == .failure }) { throw .verdict(.refused) }
     }
 
-    /// Falls back on the status if only nodes of older releases answer.
     private func gather(_ client: AdminClient) async throws(AdminFailure) -> (ClusterStatusDocument, [DiagnosisDocument.Report])
     {
-        var older: (node: AdminClient, failure: AdminFailure)?
         var reasons: [(endpoint: String, reason: String)] = []
         for endpoint in client.endpoints {
             let node = AdminClient(endpoints: [endpoint], token: client.token, tls: client.tls)
@@ -57,23 +54,16 @@ struct DoctorCommand: AdminCommand {
                 guard let own = found.reports.first else { throw AdminFailure.badAnswer("\(endpoint) sent no report.") }
                 return (own.status, found.reports)
             } catch {
-                switch error {
-                case .answered(404, _): older = older ?? (node, error)
-                case .unavailable(let more): reasons += more
-                default: throw error
-                }
+                guard case .unavailable(let more) = error else { throw error }
+                reasons += more
             }
         }
-        guard let older else { throw .unavailable(reasons) }
-        guard let status = try? await older.node.status(seconds: seconds()) else { throw older.failure }
-        return (status.document, [])
+        throw .unavailable(reasons)
     }
 
     private func lines(_ outcome: Outcome) -> [String] {
         var table = TextTable([("CHECK", .left), ("RESULT", .left)])
-        let clean =
-            outcome.examined.isEmpty
-            ? "unknown" : outcome.unexamined.isEmpty ? "ok" : "ok on \(Examination.naming(outcome.examined))"
+        let clean = outcome.unexamined.isEmpty ? "ok" : "ok on \(Examination.naming(outcome.examined))"
         for check in Finding.Check.allCases {
             table.add([
                 check.rawValue,

@@ -78,9 +78,7 @@ struct QuotaCommands: ParsableCommand {
 
         func carryOut(with client: AdminClient) async throws(AdminFailure) {
             var change = try target.change(bytes: QuotaChange.Limit(nil), objects: QuotaChange.Limit(nil))
-            // A server of an earlier release would refuse the field.
-            let all: QuotaListDocument = try await document(client, "/quotas")
-            if all.quotas.contains(where: { $0.maxMetadataBytes != nil }) { change.metadata = QuotaChange.Limit(nil) }
+            change.metadata = QuotaChange.Limit(nil)
             try await apply(change, client)
         }
     }

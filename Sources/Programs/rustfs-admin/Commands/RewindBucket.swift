@@ -43,9 +43,7 @@ struct RewindBucket: AdminCommand {
         }
         let prefix = try bucket.prefix(or: prefix)
         var rewind = Rewind(bucket: bucket.name, prefix: prefix, to: to, isDone: yes)
-        // Nodes of earlier releases know only this spelling.
-        let moment = WrittenTime.rfc3339(to) ?? to
-        var request = RewindRequest(bucket: bucket.name, prefix: prefix, to: moment, index: nil, after: nil, perform: false)
+        var request = RewindRequest(bucket: bucket.name, prefix: prefix, to: to, index: nil, after: nil, perform: false)
         if yes {
             // The index first, by a request that changes nothing: only with it can one whose answer was lost be repeated.
             request.index = try await ask(request, client).index

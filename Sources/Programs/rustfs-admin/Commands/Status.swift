@@ -125,7 +125,7 @@ struct Status: AdminCommand {
                 lines += ["", "Leases: \(counts.leases) live, \(counts.expiredLeases) expired"]
             }
             if counts.releasedBodies > 0 { lines += ["", "Released bodies: \(counts.releasedBodies) not acknowledged"] }
-            if let count = counts.partTasks, count > 0 { lines += ["", "Background tasks on parts: \(count)"] }
+            if counts.partTasks > 0 { lines += ["", "Background tasks on parts: \(counts.partTasks)"] }
             if counts.censusRunning { lines += ["", ReleasedCommands.censusNotice] }
         }
         if status.namesHidden == true {

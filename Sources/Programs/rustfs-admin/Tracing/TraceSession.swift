@@ -114,7 +114,7 @@ struct TraceSession {
             switch batch.state {
             case .tracing: joined.append(batch.node)
             case .busy: output.warn("Node \(batch.node) is not traced: it already serves too many traces.")
-            case .silent: output.warn("Node \(batch.node) is not traced: it is down, unreachable, or runs an older release.")
+            case .silent: output.warn("Node \(batch.node) is not traced: it is down or unreachable.")
             }
         }
         if !joined.isEmpty { output.warn("Tracing node\(joined.count == 1 ? "" : "s") \(Amount.nodes(joined)).") }
@@ -176,7 +176,7 @@ struct TraceSession {
         return round
     }
 
-    /// A node restarts, a proxy answers in its place, or it runs an older release.
+    /// A node restarts, or a proxy answers in its place.
     private static func mayPass(_ failure: AdminFailure) -> Bool {
         if case .answered(let status, _) = failure { status == 404 || status >= 500 } else { true }
     }

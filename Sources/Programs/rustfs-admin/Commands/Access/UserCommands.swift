@@ -162,13 +162,6 @@ struct DeleteUser: AccessCommand {
                 try await iam.call("RemoveUserFromGroup", user.with(["GroupName": group["GroupName"].text]))
             }
             try await iam.removePolicies(of: user, except: RevokingPolicy.names)
-            do throws(AdminFailure) {
-                return show(try await iam.call("DeleteUser", user.with()), "User \(name) was deleted.")
-            } catch {
-                guard error.document.code == "DeleteConflict" else { throw error }
-            }
-            // An earlier release deletes no user who still has those two.
-            try await iam.removePolicies(of: user)
         }
         show(try await iam.delete("DeleteUser", user.with()), "User \(name) was deleted.")
     }
