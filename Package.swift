@@ -88,8 +88,8 @@ let package = Package(
         module(
             "Sources/Engine/Engines",
             [
-                "BodyIdentity", "Checksum", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState", "ObjectDataStore",
-                "RequestLog", "Logging", "Metrics", "NIOCore", "NIOPosix",
+                "BodyIdentity", "Checksum", "Fairness", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState",
+                "ObjectDataStore", "RequestLog", "Logging", "Metrics", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/Replication",
@@ -155,14 +155,14 @@ let package = Package(
         module(
             "Sources/Interfaces/GRPCServer",
             [
-                "HTTP1Server", "RequestLog", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL",
+                "Fairness", "HTTP1Server", "RequestLog", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL",
                 "SwiftProtobuf",
             ]),
         module(
             "Sources/Interfaces/HTTP1Server",
             [
-                "Addresses", "RequestLog", "TLSCertificates", "TextFormats", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
-                "NIOSSL",
+                "Addresses", "Fairness", "RequestLog", "TLSCertificates", "TextFormats", "Logging", "NIOCore", "NIOHTTP1",
+                "NIOPosix", "NIOSSL",
             ]),
         module(
             "Sources/Interfaces/Migration",
@@ -285,8 +285,9 @@ let package = Package(
         tests(
             "Tests/EnginesTests",
             [
-                "BodyIdentity", "Checksum", "Engines", "FileAccess", "FileAccessTestKit", "KeyValueStore", "LogTestKit",
-                "Maintenance", "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOPosix",
+                "BodyIdentity", "Checksum", "Engines", "Fairness", "FileAccess", "FileAccessTestKit", "KeyValueStore",
+                "LogTestKit", "Maintenance", "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging",
+                "NIOCore", "NIOPosix",
             ]),
         tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
@@ -301,7 +302,7 @@ let package = Package(
         tests(
             "Tests/HTTP1ServerTests",
             [
-                "Addresses", "HTTP1Server", "RequestLog", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore",
+                "Addresses", "Fairness", "HTTP1Server", "RequestLog", "ServerTestKit", "TLSCertificates", "Logging", "NIOCore",
                 "NIOEmbedded", "NIOHTTP1", "NIOPosix", "NIOSSL",
             ]),
         tests("Tests/IAMTests", ["AccessPolicy", "IAM"]),

@@ -1,4 +1,5 @@
 import Engines
+import Fairness
 import MetadataState
 import NIOCore
 import Testing
@@ -75,6 +76,29 @@ struct CostlyOperationTests {
             for await result in answers.prefix(80) { _ = try result.get() }
             #expect(try bed.check().problems.isEmpty)
         }
+    }
+
+    @Test("A tenant's weight lets its costly writes pass a flood of the same account")
+    func weights() async throws {
+        let (bed, commits) = (try EngineBed(), CommitGate())
+        let engine = try bed.open(commits)
+        try await fill(engine)
+        engine.gates.weights.set(["HEAVY": 1000])
+        let (answers, answer) = AsyncStream<String>.makeStream()
+        commits.hold()
+        for actor in ["LIGHT", "HEAVY:session"] {
+            var bucket = EngineBed.bucket
+            bucket.cause = ChangeCause(actor: actor)
+            let read = ReadObject(bucket: bucket, key: Self.key, withBody: true).change
+            let removal = DeleteObject(bucket: bucket, key: ObjectKey(validated: [120]), owner: EngineBed.owner).change
+            let payload = MetadataOperation.Payload.transaction(Array(repeating: read, count: 8) + [removal])
+            for _ in 0..<40 { engine.write(payload, consistency: .strong) { _ in answer.yield(actor) } }
+        }
+        commits.release()
+        var order: [String] = []
+        for await actor in answers.prefix(80) { order.append(actor) }
+        await engine.close()
+        #expect(order.suffix(15).allSatisfy { $0 == "LIGHT" })
     }
 
     @Test("A flood is committed in bounded groups, and a put overtakes what waits at the gate", arguments: [false, true])

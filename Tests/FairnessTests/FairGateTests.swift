@@ -21,7 +21,7 @@ private struct Model {
     /// What a request takes on an idle node.
     var latency: UInt64 = 2
     var idle: [Tenant] = []
-    var running = CircularBuffer<(request: Request, ticket: GateTicket, due: UInt64)>()
+    var running = CircularBuffer<(request: Request, ticket: QueueTicket, due: UInt64)>()
     // Of the last run.
     var served: [Tenant: Int] = [:]
     var slowest: [Tenant: UInt64] = [:]
@@ -71,13 +71,14 @@ struct FairGateTests {
 
     /// - Returns: the tickets of the requests that are admitted without waiting, of 100.
     @discardableResult
-    private func fill(_ gate: inout FairGate<Int>, _ tenant: Tenant, byteCount: UInt64 = 0, at time: UInt64 = 0) -> [GateTicket]
+    private func fill(_ gate: inout FairGate<Int>, _ tenant: Tenant, byteCount: UInt64 = 0, at time: UInt64 = 0)
+        -> [QueueTicket]
     {
         (0..<100).compactMap { _ in gate.enter(tenant, byteCount: byteCount, at: time) }
     }
 
     /// Both tenants are known, and the flood has taken all the room.
-    private func full(_ settings: GateSettings = FairGateTests.tight()) -> (FairGate<Int>, [GateTicket]) {
+    private func full(_ settings: GateSettings = FairGateTests.tight()) -> (FairGate<Int>, [QueueTicket]) {
         var gate = FairGate<Int>(settings)
         if let ticket = gate.enter(small, at: 0) { gate.leave(ticket, after: nil, at: 0) }
         let tickets = fill(&gate, flood)
@@ -259,16 +260,16 @@ struct FairGateTests {
     func driver() async {
         let gate = TenantGate(Self.tight(waitMilliseconds: 60_000))
         _ = gate.enter(small, byteCount: 0)
-        var turns: [TenantGate.Turn] = []
-        while let turn = gate.enter(flood, byteCount: 0) { turns.append(turn) }
-        let turn = await gate.turn(for: flood, byteCount: 0, on: MultiThreadedEventLoopGroup.singleton.next())
-        #expect(turn != nil && turns.count >= 32)
+        var passes: [TenantGate.Pass] = []
+        while let pass = gate.enter(flood, byteCount: 0) { passes.append(pass) }
+        let pass = await gate.pass(for: flood, byteCount: 0, on: MultiThreadedEventLoopGroup.singleton.next())
+        #expect(pass != nil && passes.count >= 32)
     }
 
-    @Test("A turn makes room exactly once, whether it is ended or only dropped", arguments: 0...2)
+    @Test("A pass makes room exactly once, whether it is ended or only dropped", arguments: 0...2)
     func dropped(endCount: Int) {
         let gate = TenantGate()
-        if let turn = gate.enter(flood, byteCount: 0) { for _ in 0..<endCount { turn.end(after: nil) } }
+        if let pass = gate.enter(flood, byteCount: 0) { for _ in 0..<endCount { pass.end(after: nil) } }
         #expect(gate.figures.load == 0)
     }
 }

@@ -5,7 +5,7 @@ import Testing
 private struct Flood {
     var queue = StepQueue<String>(limitMin: 2, delayMilliseconds: 12)
     var now: UInt64 = 0
-    var running: [(ticket: StepQueue<String>.Ticket, end: UInt64)] = []
+    var running: [(ticket: QueueTicket, end: UInt64)] = []
     var idleAt: UInt64 = 0
     var probeEnd: UInt64?
 
@@ -69,6 +69,21 @@ private struct Flood {
         queue.enter("modest", of: "modest", at: 20)
         let started = queue.takeStarted().map { $0.waiter }
         #expect(started == ["modest"])
+    }
+
+    @Test(arguments: ["light", "other"])
+    func weightsDivideTheSteps(accountOfHeavy: String) {
+        var queue = StepQueue<String>(limitMin: 4, delayMilliseconds: 12)
+        for _ in 0..<1000 {
+            queue.enter("light", Claim(tenant: "light"), of: "light", at: 0)
+            queue.enter("heavy", Claim(tenant: "heavy", weight: 30), of: accountOfHeavy, at: 0)
+        }
+        var steps = queue.takeStarted()
+        for place in 0..<500 {
+            queue.leave(steps[place].ticket, at: 0)
+            steps += queue.takeStarted()
+        }
+        #expect((298...302).contains(steps.suffix(400).count { $0.waiter == "heavy" }))
     }
 
     @Test func hangingStepsAndProbesStopNobody() {

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import Engines
+package import Fairness
 package import MetadataState
 
 /// Decides who may do what in a bucket, by the newest state that this node has.
@@ -13,11 +14,15 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package let levels: LevelSettings
     let region: String
     private let documents = DocumentCache()
-    private let workers = AccountWorkers()
+    private let workers: AccountWorkers
     private let editor: AccessEditor<Engine>
 
     /// - Parameter credentials: where callers are looked up again whose rights have changed.
-    package init(engine: Engine, credentials: S3CredentialStore, region: String, levels: LevelSettings = LevelSettings()) {
+    package init(
+        engine: Engine, credentials: S3CredentialStore, region: String, levels: LevelSettings = LevelSettings(),
+        weights: TenantWeights = TenantWeights()
+    ) {
+        workers = AccountWorkers(weights: weights)
         self.levels = levels
         self.region = region
         self.engine = engine
@@ -61,7 +66,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     /// Anonymous callers must not hold up the bucket's owner.
     private func worker(for request: ClientRequest, to owner: Owner) -> AccountWorker {
-        workers[request.identity.isAnonymous ? "anonymous/\(owner.canonicalID)" : request.identity.owner.canonicalID]
+        let account = request.identity.isAnonymous ? "anonymous/\(owner.canonicalID)" : request.identity.owner.canonicalID
+        return workers[account, request.tenant]
     }
 
     /// The bucket's owner, if that is another account and its public access block, an access record too, could matter.
@@ -243,9 +249,11 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
 
     /// Like `deciding`, for a call that also waits between its many decisions. While it waits, the worker is free.
     package func onWorker<Value, Failure: Error>(
-        of account: String, _ work: () async throws(Failure) -> Value
+        of account: String, tenant: Tenant?, _ work: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
-        try await withTaskExecutorPreference(workers[account]) { () async throws(Failure) -> Value in
+        let worker = workers[account, tenant]
+        defer { withExtendedLifetime(worker) {} }
+        return try await withTaskExecutorPreference(worker) { () async throws(Failure) -> Value in
             // The task moves when it suspends.
             await Task.yield()
             return try await work()

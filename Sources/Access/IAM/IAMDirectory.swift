@@ -33,6 +33,12 @@ package struct IAMDirectory: Sendable {
         return try known(try resource(kind, id: id, account: account))
     }
 
+    /// Nil unless the account has a user, or a role, of exactly that name.
+    package func id(ofRole isRole: Bool, named name: String, account: String) -> String? {
+        let found = try? resource(isRole ? .role : .user, name: name, account: account)
+        return found?.name == name ? found?.id : nil
+    }
+
     /// Of any account, and also a ready-made policy.
     func resource(arn: String) throws(IAMError) -> IAMResource? {
         if let policy = ReadyMadePolicies.byARN[arn] { return policy }

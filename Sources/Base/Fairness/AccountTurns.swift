@@ -8,6 +8,7 @@ package final class AccountTurns: Sendable {
     package struct Line: Sendable {
         fileprivate let turns: AccountTurns
         fileprivate let account: String
+        fileprivate let tenant: Tenant?
 
         /// Whether another account is active.
         package var hasNeighbours: Bool { turns.gate.isShared(by: account, alias: turns.aliases[account] ?? "") }
@@ -19,7 +20,8 @@ package final class AccountTurns: Sendable {
             }
             let waiting = Phase.share.enter()
             defer { waiting.end() }
-            let ticket: Queue.Ticket = await withCheckedContinuation { turns.enter($0, of: account) }
+            let claim = turns.weights.claim(of: tenant?.label ?? "")
+            let ticket = await withCheckedContinuation { turns.enter($0, claim, of: account) }
             // Steps that never suspend would otherwise follow one another on an event loop without ever forming a line.
             await Task.yield()
             return Turn(turns: turns, ticket: ticket)
@@ -56,20 +58,16 @@ package final class AccountTurns: Sendable {
 
     package struct Turn: Sendable {
         fileprivate let turns: AccountTurns
-        fileprivate let ticket: Queue.Ticket
+        fileprivate let ticket: QueueTicket
 
         /// At most once. A turn that is never ended lapses.
         package func end() { turns.update { state, now in state.queue.leave(ticket, at: now) } }
     }
 
-    fileprivate struct Waiter: Sendable {
-        let caller: CheckedContinuation<Queue.Ticket, Never>
-    }
-
-    fileprivate typealias Queue = StepQueue<Waiter>
+    private typealias Waiter = CheckedContinuation<QueueTicket, Never>
 
     private struct State: Sendable {
-        var queue: Queue
+        var queue: StepQueue<Waiter>
         var hasTimer = false
         /// The configuration names all accounts, so this stays small.
         var bodyCounts: [String: Int] = [:]
@@ -78,6 +76,7 @@ package final class AccountTurns: Sendable {
     private static let isInTurn = TaskLocal(wrappedValue: false)
 
     private let gate: TenantGate
+    private let weights: TenantWeights
     private let aliases: [String: String]
     private let bodyCountMax: Int
     private let probe: @Sendable () async -> Void
@@ -89,19 +88,22 @@ package final class AccountTurns: Sendable {
     ///   - bodyCountMax: for each account.
     ///   - probe: passes through every queue that steps fill.
     package init(
-        _ gate: TenantGate, _ settings: GateSettings, aliases: [String: String], coreCount: Int, bodyCountMax: Int,
+        _ gate: TenantGate, _ settings: GateSettings, weights: TenantWeights = TenantWeights(), aliases: [String: String],
+        coreCount: Int, bodyCountMax: Int,
         probe: @escaping @Sendable () async -> Void
     ) {
         (self.gate, self.aliases, self.bodyCountMax, self.probe) = (gate, aliases, bodyCountMax, probe)
-        state = Mutex(State(queue: Queue(limitMin: max(2, coreCount / 2), delayMilliseconds: settings.delayMilliseconds / 2)))
+        self.weights = weights
+        state = Mutex(
+            State(queue: StepQueue(limitMin: max(2, coreCount / 2), delayMilliseconds: settings.delayMilliseconds / 2)))
     }
 
     /// - Parameter account: its canonical id.
-    package func line(of account: String) -> Line { Line(turns: self, account: account) }
+    package func line(of account: String, tenant: Tenant? = nil) -> Line { Line(turns: self, account: account, tenant: tenant) }
 
-    private func enter(_ caller: CheckedContinuation<Queue.Ticket, Never>, of account: String) {
+    private func enter(_ caller: Waiter, _ claim: Claim, of account: String) {
         let needsTimer = update { state, now in
-            state.queue.enter(Waiter(caller: caller), of: account, at: now)
+            state.queue.enter(caller, claim, of: account, at: now)
             guard !state.hasTimer else { return false }
             state.hasTimer = state.queue.isBusy
             return state.hasTimer
@@ -130,7 +132,7 @@ package final class AccountTurns: Sendable {
     private func update<Value: Sendable>(_ body: (inout State, UInt64) -> Value) -> Value {
         let now = NIODeadline.now().uptimeNanoseconds / 1_000_000
         let (value, started) = state.withLock { state in (body(&state, now), state.queue.takeStarted()) }
-        for (waiter, ticket) in started { waiter.caller.resume(returning: ticket) }
+        for (waiter, ticket) in started { waiter.resume(returning: ticket) }
         return value
     }
 }

@@ -60,7 +60,7 @@ struct AdaptiveLimit: Sendable {
     private var windowStart: UInt64 = 0
     private var lightSince: UInt64 = 0
     private var shrunkAt: UInt64 = 0
-    private var peak = GateLoad()
+    private var peak: GateLoad = (0, 0)
 
     init(_ settings: GateSettings) {
         self.settings = settings
@@ -68,7 +68,7 @@ struct AdaptiveLimit: Sendable {
     }
 
     /// Sizes matter only under overload: a node can take thousands of uploads if their clients are slow.
-    func hasRoom(beside load: GateLoad) -> Bool { (value == settings.limitMax ? load.count : load.cost) < value }
+    func hasRoom(beside load: Load) -> Bool { (value == settings.limitMax ? load.count : load.cost) < value }
 
     mutating func observe(_ load: GateLoad) {
         (peak.cost, peak.excessCount) = (max(peak.cost, load.cost), max(peak.excessCount, load.excessCount))
@@ -121,13 +121,5 @@ struct AdaptiveLimit: Sendable {
     }
 }
 
-/// Requests in flight, and the sum of their costs.
-struct GateLoad: Sendable {
-    var count = 0
-    var cost = 0
-    /// Of the whole node: the requests beyond what their tenants are guaranteed. The gate can hold back only those.
-    var excessCount = 0
-
-    mutating func add(cost: Int) { (count, self.cost) = (count + 1, self.cost + cost) }
-    mutating func remove(cost: Int) { (count, self.cost) = (count - 1, self.cost - cost) }
-}
+/// The cost of the requests in flight, and how many of them exceed what their tenants are guaranteed.
+typealias GateLoad = (cost: Int, excessCount: Int)

@@ -10,6 +10,8 @@ package struct Tenant: Sendable, Hashable {
     }
 
     package static let defaultWeight = 10
+    /// The canonical id that S3 has for all anonymous callers.
+    package static let anonymousID = "65a011a29cdf8ec533ec3d1ccaae921c"
 
     package var kind: Kind
     package var name: String

@@ -5,12 +5,12 @@ import Synchronization
 package final class TenantGate: Sendable {
     /// An admitted request. Dropping it ends it too, because the servers drop the replies to clients that have left. Otherwise a
     /// queue of abandoned requests would move so slowly that all clients behind them gave up as well.
-    package final class Turn: Sendable {
+    package final class Pass: Sendable {
         private let gate: TenantGate
-        private let ticket: GateTicket
+        private let ticket: QueueTicket
         private let hasEnded = Atomic(false)
 
-        fileprivate init(_ gate: TenantGate, _ ticket: GateTicket) {
+        fileprivate init(_ gate: TenantGate, _ ticket: QueueTicket) {
             self.gate = gate
             self.ticket = ticket
         }
@@ -26,7 +26,7 @@ package final class TenantGate: Sendable {
 
     private struct Waiter: Sendable {
         let eventLoop: any EventLoop
-        let resume: @Sendable (Turn?) -> Void
+        let resume: @Sendable (Pass?) -> Void
     }
 
     private struct State: Sendable {
@@ -39,13 +39,13 @@ package final class TenantGate: Sendable {
     package init(_ settings: GateSettings = GateSettings()) { state = Mutex(State(gate: FairGate(settings))) }
 
     /// - Returns: nil: the request must `wait`.
-    package func enter(_ tenant: Tenant, byteCount: UInt64) -> Turn? {
-        update { state, now in state.gate.enter(tenant, byteCount: byteCount, at: now) }.map { Turn(self, $0) }
+    package func enter(_ tenant: Tenant, byteCount: UInt64) -> Pass? {
+        update { state, now in state.gate.enter(tenant, byteCount: byteCount, at: now) }.map { Pass(self, $0) }
     }
 
-    /// - Parameter resume: is called once, on `eventLoop`. Without a turn, the request is refused.
+    /// - Parameter resume: is called once, on `eventLoop`. Without a pass, the request is refused.
     package func wait(
-        _ tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop, then resume: @escaping @Sendable (Turn?) -> Void
+        _ tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop, then resume: @escaping @Sendable (Pass?) -> Void
     ) {
         let hadTimer = update { state, now in
             state.gate.wait(Waiter(eventLoop: eventLoop, resume: resume), of: tenant, byteCount: byteCount, at: now)
@@ -55,12 +55,12 @@ package final class TenantGate: Sendable {
     }
 
     /// Enters, and waits if it must. - Returns: nil: the request is refused, or its client has left meanwhile.
-    package func turn(for tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop) async -> Turn? {
-        if let turn = enter(tenant, byteCount: byteCount) { return turn }
-        let turn: Turn? = await withCheckedContinuation { caller in
+    package func pass(for tenant: Tenant, byteCount: UInt64, on eventLoop: any EventLoop) async -> Pass? {
+        if let pass = enter(tenant, byteCount: byteCount) { return pass }
+        let pass: Pass? = await withCheckedContinuation { caller in
             wait(tenant, byteCount: byteCount, on: eventLoop) { caller.resume(returning: $0) }
         }
-        return Task.isCancelled ? nil : turn
+        return Task.isCancelled ? nil : pass
     }
 
     /// For a request of which only the last part is timed.
@@ -72,8 +72,8 @@ package final class TenantGate: Sendable {
     /// - Parameter weights: by `Tenant.label`.
     package func setWeights(_ weights: [String: Int]) { update { state, _ in state.gate.setWeights(weights) } }
 
-    func isShared(by account: String, alias: String) -> Bool {
-        update { state, now in state.gate.isShared(by: account, alias: alias, at: now) }
+    func isShared(by account: String, alias: @autoclosure () -> String) -> Bool {
+        update { state, now in state.gate.isShared(by: account, alias: alias(), at: now) }
     }
 
     package var figures: GateFigures {
@@ -108,7 +108,7 @@ package final class TenantGate: Sendable {
     /// Never directly: a request that is answered at once would resume the next one, until the stack overflows.
     private func deliver(_ verdicts: [FairGate<Waiter>.Verdict]) {
         for verdict in verdicts {
-            verdict.waiter.eventLoop.execute { verdict.waiter.resume(verdict.ticket.map { Turn(self, $0) }) }
+            verdict.waiter.eventLoop.execute { verdict.waiter.resume(verdict.ticket.map { Pass(self, $0) }) }
         }
     }
 }

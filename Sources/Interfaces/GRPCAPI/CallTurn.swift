@@ -32,12 +32,19 @@ final class CallTurn: Sendable {
 }
 
 extension MetadataService {
+    /// A caller whose policies are not loaded yet is known only by its account.
+    func line(of context: GRPCContext) -> AccountTurns.Line? {
+        guard let turns = objects.turns else { return nil }
+        guard let identity = try? caller(context).identity else { return turns.line(of: account(of: context) ?? "") }
+        return objects.line(of: identity)
+    }
+
     /// Decodes, handles and encodes a unary call in a turn of its account, if its message is long or its response may be.
     func takingTurns(_ methods: [String: GRPCMethod]) -> [String: GRPCMethod] {
-        guard let turns = objects.turns else { return methods }
+        guard objects.turns != nil else { return methods }
         return methods.mapValues { method in
             method.wrappingCostlyCalls { [self] (context: GRPCContext, answer: GRPCMethod.Answer) in
-                let line = turns.line(of: account(of: context) ?? "")
+                guard let line = line(of: context) else { return try await answer() }
                 return try await line.run { (hasWaited: Bool) async throws -> GRPCEncodedMessage in
                     if hasWaited { await context.peer.makeWay() }
                     if Task.isCancelled { throw GRPCStatus.cancelled }

@@ -177,7 +177,7 @@ extension MetadataService {
             call: UnaryCall(request: { caller throws(S3Error) in
                 ClientRequest(.listObjectsV2, by: caller, bucket: message.bucket, prefix: message.prefix)
             }) { request throws(S3Error) in
-                var count = try await access.onWorker(of: request.identity.owner.canonicalID) {
+                var count = try await access.onWorker(of: request.identity.owner.canonicalID, tenant: request.tenant) {
                     () async throws(S3Error) -> Int in
                     try await objects.renamePrefix(
                         Array(message.prefix.utf8), to: Array(message.newPrefix.utf8), isExclusive: message.ifAbsent, request)

@@ -21,14 +21,14 @@ extension MetadataService {
         replay: ([MetadataReply]) async throws(S3Error) -> Response,
         _ write: (Caller) async throws(S3Error) -> Response
     ) async throws(S3Error) -> Response {
-        func writeInTurn(_ caller: Caller) async throws(S3Error) -> Response {
-            try await authority.inTurn(
+        func writeThroughGate(_ caller: Caller) async throws(S3Error) -> Response {
+            try await authority.throughGate(
                 of: caller.identity.tenant(), byteCount: byteCount, work: work, on: context.peer.eventLoop
             ) {
                 () async throws(S3Error) -> Response in try await write(caller)
             }
         }
-        guard let id = try RequestID(context) else { return try await writeInTurn(try await newestCaller(context)) }
+        guard let id = try RequestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
         var caller: Caller
         var replies: [MetadataReply]?
         do throws(S3Error) {
@@ -39,7 +39,7 @@ extension MetadataService {
             if id.number > 0 { replies = try await fence(before: attempt, by: caller) }
         } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
         if let replies { return try await replay(replies) }
-        do throws(S3Error) { return try await writeInTurn(caller) } catch {
+        do throws(S3Error) { return try await writeThroughGate(caller) } catch {
             return try await replay(try await recordedReplies(to: caller.attempt, after: error))
         }
     }

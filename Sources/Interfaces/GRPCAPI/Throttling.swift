@@ -6,21 +6,21 @@ import RequestLog
 /// Takes calls through the node's `TenantGate`. Watches and keep-alives never enter it.
 extension MetadataService {
     /// Answers a unary call when the gate admits it.
-    func inTurn<Response>(
+    func throughGate<Response>(
         _ request: ClientRequest, _ context: GRPCContext, _ call: UnaryCall<Response>
     ) -> GRPCReply<Response> {
         guard let gate = authority.gate else { return decide(request, call) }
         let work = request.timedWork(byteCount: call.byteCount)
-        if let turn = gate.enter(request.tenant, byteCount: call.byteCount) {
-            return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }
+        if let pass = gate.enter(request.tenant, byteCount: call.byteCount) {
+            return decide(request, call).whenAnswered { pass.end(after: $0 ? work : nil) }
         }
         return .promised { [self] promise in
             let wait = context.notes.clock.enter(.share)
-            gate.wait(request.tenant, byteCount: call.byteCount, on: context.peer.eventLoop) { turn in
+            gate.wait(request.tenant, byteCount: call.byteCount, on: context.peer.eventLoop) { pass in
                 wait.end()
                 promise.complete { [self] in
-                    guard let turn else { return .failed(GRPCStatus(S3Error.throttled)) }
-                    return decide(request, call).whenAnswered { turn.end(after: $0 ? work : nil) }
+                    guard let pass else { return .failed(GRPCStatus(S3Error.throttled)) }
+                    return decide(request, call).whenAnswered { pass.end(after: $0 ? work : nil) }
                 }
             }
         }
@@ -30,7 +30,7 @@ extension MetadataService {
     func permittedInTurn<Value>(
         _ request: ClientRequest, _ context: GRPCContext, _ body: (ClientRequest) async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
-        try await authority.inTurn(of: request.tenant, on: context.peer.eventLoop) { () async throws(S3Error) -> Value in
+        try await authority.throughGate(of: request.tenant, on: context.peer.eventLoop) { () async throws(S3Error) -> Value in
             try await CallTurn.takeInOperation()
             return try await permitted(request, body)
         }

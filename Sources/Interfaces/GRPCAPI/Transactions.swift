@@ -12,7 +12,9 @@ extension MetadataService {
     func commit(_ message: RPCCommitRequest, _ context: GRPCContext) -> GRPCReply<RPCCommitResponse> {
         .later { [self] in
             guard message.operations.count > 16 else { return try await answer(to: message, context) }
-            return try await access.onWorker(of: account(of: context) ?? "") { try await answer(to: message, context) }
+            let identity = try? caller(context).identity
+            let account = identity?.owner.canonicalID ?? account(of: context) ?? ""
+            return try await access.onWorker(of: account, tenant: identity?.tenant()) { try await answer(to: message, context) }
         }
     }
 
@@ -127,12 +129,10 @@ extension MetadataService {
 
     /// A short request can have a long response. The transaction is done, so this must not refuse it.
     private func turnToAnswer(_ replies: [MetadataReply], _ context: GRPCContext) async -> AccountTurns.Turn? {
-        guard let turns = objects.turns else { return nil }
+        if objects.turns == nil { return nil }
         var byteCount = 0
         for case .read(let read?) in replies { byteCount += read.record.count + read.manifest.count + read.body.count }
-        guard byteCount >= byteCountMaxAtOnce, let turn = await turns.line(of: account(of: context) ?? "").take() else {
-            return nil
-        }
+        guard byteCount >= byteCountMaxAtOnce, let turn = await line(of: context)?.take() else { return nil }
         await context.peer.makeWay()
         return turn
     }

@@ -44,7 +44,7 @@ extension MetadataService {
     ) -> UploadedBody<Request> {
         UploadedBody(
             messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: context.peer.eventLoop,
-            line: objects.turns?.line(of: account(of: context) ?? ""))
+            line: line(of: context))
     }
 
     func downloadObject(

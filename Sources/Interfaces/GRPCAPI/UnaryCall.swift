@@ -57,7 +57,7 @@ extension MetadataService {
     func answer<Response>(_ caller: Caller, _ call: UnaryCall<Response>) -> GRPCReply<Response> {
         var call = call
         call.notes = caller.context.notes
-        do throws(S3Error) { return inTurn(try call.request(caller), caller.context, call) } catch {
+        do throws(S3Error) { return throughGate(try call.request(caller), caller.context, call) } catch {
             return .failed(GRPCStatus(error))
         }
     }

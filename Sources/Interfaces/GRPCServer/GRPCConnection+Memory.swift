@@ -1,3 +1,4 @@
+import Fairness
 import HTTP1Server
 import NIOCore
 import NIOHPACK

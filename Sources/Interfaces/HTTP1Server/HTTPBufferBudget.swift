@@ -1,3 +1,4 @@
+import Fairness
 import Synchronization
 
 /// The memory that a node holds for its clients. Several servers may share it. See docs/internals/memory.md.
@@ -15,32 +16,10 @@ package final class HTTPBufferBudget: Sendable {
         case calls
     }
 
-    final class Count: Sendable {
-        let bytes = Atomic<Int>(0)
-    }
-
-    final class Pool: Sendable {
-        let byteCountMax: Int
-        let heldByteCount = Atomic<Int>(0)
-        let waitingCount = Atomic<Int>(0)
-        /// The configuration names all accounts, so this stays small.
-        private let accounts = Mutex<[String: Count]>([:])
-
-        init(byteCountMax: Int) { self.byteCountMax = byteCountMax }
-
-        func count(of account: String) -> Count {
-            accounts.withLock { accounts in
-                let count = accounts[account] ?? Count()
-                accounts[account] = count
-                return count
-            }
-        }
-    }
-
-    private let buffers: Pool
-    private let messages: Pool
-    private let transfers: Pool
-    private let calls: Pool
+    private let buffers: BytePool
+    private let messages: BytePool
+    private let transfers: BytePool
+    private let calls: BytePool
     let refusals = Atomic<Int>(0)
     /// Set if the node has only this account, which then need not leave connections or calls to others.
     let soleAccount: String?
@@ -48,14 +27,14 @@ package final class HTTPBufferBudget: Sendable {
     /// - Parameter byteCountMax: for `buffers`. The other pools are sized in proportion.
     package init(byteCountMax: Int, soleAccount: String? = nil) {
         self.soleAccount = soleAccount
-        buffers = Pool(byteCountMax: byteCountMax)
-        messages = Pool(byteCountMax: byteCountMax / 2)
-        transfers = Pool(byteCountMax: byteCountMax * 2)
+        buffers = BytePool(byteCountMax: byteCountMax)
+        messages = BytePool(byteCountMax: byteCountMax / 2)
+        transfers = BytePool(byteCountMax: byteCountMax * 2)
         // A share is half of its pool.
-        calls = Pool(byteCountMax: soleAccount == nil ? byteCountMax : byteCountMax * 2)
+        calls = BytePool(byteCountMax: soleAccount == nil ? byteCountMax : byteCountMax * 2)
     }
 
-    subscript(purpose: Purpose) -> Pool {
+    subscript(purpose: Purpose) -> BytePool {
         switch purpose {
         case .buffers: buffers
         case .messages: messages
@@ -64,10 +43,10 @@ package final class HTTPBufferBudget: Sendable {
         }
     }
 
-    package func heldByteCount(for purpose: Purpose) -> Int { self[purpose].heldByteCount.load(ordering: .relaxed) }
+    package func heldByteCount(for purpose: Purpose) -> Int { self[purpose].heldByteCount }
 
     /// Requests that wait in line for any pool.
-    package var waitingCount: Int { Purpose.allCases.reduce(0) { $0 + self[$1].waitingCount.load(ordering: .relaxed) } }
+    package var waitingCount: Int { Purpose.allCases.reduce(0) { $0 + self[$1].waitingCount } }
 
     /// Requests that were refused because their account had used up its calls or connections.
     package var refusalCount: Int { refusals.load(ordering: .relaxed) }

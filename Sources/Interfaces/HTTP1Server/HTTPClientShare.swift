@@ -1,4 +1,5 @@
 import Addresses
+package import Fairness
 import Synchronization
 
 /// The connections from one address to one server, and the memory that is held for them.
@@ -9,14 +10,14 @@ package final class HTTPClientShare: Sendable {
     /// For HTTP requests that have not been authenticated yet.
     let buffers: MemoryShare
     private let budget: HTTPBufferBudget
-    private let server: HTTPBufferBudget.Count
+    private let server: BytePool.Count
     private let accounts = Mutex<[String: AccountShare]>([:])
 
-    init(address: ClientAddress, budget: HTTPBufferBudget, server: HTTPBufferBudget.Count) {
+    init(address: ClientAddress, budget: HTTPBufferBudget, server: BytePool.Count) {
         self.address = address
         self.budget = budget
         self.server = server
-        buffers = MemoryShare(of: budget[.buffers], account: nil, server: server)
+        buffers = MemoryShare(of: budget[.buffers], server: server)
     }
 
     package func share(of account: String) -> AccountShare {
@@ -39,13 +40,13 @@ package final class AccountShare: Sendable {
 
     package convenience init(_ name: String, of budget: HTTPBufferBudget) { self.init(name, of: budget, server: nil) }
 
-    init(_ name: String, of budget: HTTPBufferBudget, server: HTTPBufferBudget.Count?) {
+    init(_ name: String, of budget: HTTPBufferBudget, server: BytePool.Count?) {
         self.name = name
         self.budget = budget
         buffers = MemoryShare(of: budget[.buffers], account: name, server: server)
         messages = MemoryShare(of: budget[.messages], account: name, server: server)
-        transfers = MemoryShare(of: budget[.transfers], account: name, server: nil)
-        calls = MemoryShare(of: budget[.calls], account: name, server: nil)
+        transfers = MemoryShare(of: budget[.transfers], account: name)
+        calls = MemoryShare(of: budget[.calls], account: name)
     }
 
     package func countRefusal() { budget.refusals.wrappingAdd(1, ordering: .relaxed) }

@@ -1,3 +1,4 @@
+import Fairness
 import Logging
 import NIOCore
 import NIOHTTP1

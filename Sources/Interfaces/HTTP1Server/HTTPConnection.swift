@@ -1,3 +1,4 @@
+import Fairness
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -312,7 +313,7 @@ final class HTTPConnection: ChannelInboundHandler, ServedConnection, @unchecked 
     }
 
     /// Whether more may be held for the client. If not, the connection goes on by itself when there is room.
-    func findsRoom(for use: HTTPBufferUse) -> Bool {
+    func findsRoom(for use: MemoryShare.Use) -> Bool {
         if payer == .waiting, let account { return account.buffers.hasRoom(for: use) || awaitRoom() }
         return share.hasRoom(for: use, besides: heldByteCount) || awaitRoom()
     }

@@ -1,4 +1,5 @@
 import Addresses
+import Fairness
 package import NIOCore
 import Synchronization
 
@@ -30,7 +31,7 @@ final class HTTPConnectionGate: Sendable {
 
     let limits: HTTPServerLimits
     private let budget: HTTPBufferBudget
-    private let held = HTTPBufferBudget.Count()
+    private let held = BytePool.Count()
     private let places = Mutex(Places())
     /// The places that have large read buffers.
     private let wideCount = Atomic(0)

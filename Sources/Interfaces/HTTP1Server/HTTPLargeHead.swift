@@ -1,3 +1,4 @@
+import Fairness
 import NIOHTTP1
 
 /// Counts an unusually large request head, and what handlers parse out of it, for as long as this object lives.

@@ -1,3 +1,4 @@
+import Fairness
 import RequestLog
 import Synchronization
 
@@ -43,15 +44,7 @@ package final class KeptMemory: Sendable {
         release()
         let waiting = Phase.share.enter()
         defer { waiting.end() }
-        let id = ObjectIdentifier(self)
-        let isGranted = await withTaskCancellationHandler {
-            await withCheckedContinuation { (caller: CheckedContinuation<Bool, Never>) in
-                share.take(byteCount, for: id) { caller.resume(returning: $0) }
-                if Task.isCancelled { share.withdraw(id) }
-            }
-        } onCancel: {
-            share.withdraw(id)
-        }
+        let isGranted = await share.take(byteCount)
         if isGranted { held.store(byteCount, ordering: .relaxed) }
         return isGranted
     }

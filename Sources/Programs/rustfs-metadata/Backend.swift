@@ -80,6 +80,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             service.turns = engine.makeTurns(
                 between: credentials.map(\.owner), gate, gateSettings, loops: loops, hashing: hashingThreads)
         }
+        service.weights = engine.gates.weights
         metrics.registerGate(gate, work: engine.gates)
         service.clock = { engine.time.now }
         service.domains = S3Domains(configuration.s3.domains)

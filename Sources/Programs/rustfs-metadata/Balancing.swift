@@ -3,9 +3,11 @@ import Fairness
 import GRPCServer
 import HTTP1Server
 import Logging
+import MetadataState
 import ServerSettings
+import Synchronization
 
-/// Passes the tenants' weights on to the gate, and tells the endpoints when the node drains or is cut off.
+/// Passes the tenants' weights on to the queues, and tells the endpoints when the node drains or is cut off.
 struct Balancing<Engine: ServedEngine>: Sendable {
     private static var interval: Duration { .milliseconds(200) }
     /// A gRPC client may be sent straight back by a load balancer that has not noticed the drain yet, so it is told again.
@@ -13,6 +15,8 @@ struct Balancing<Engine: ServedEngine>: Sendable {
 
     let engine: Engine
     let gate: TenantGate
+    /// Gives weights by id too, from those by label.
+    let addingIDs: @Sendable ([String: Int]) -> [String: Int]
     let s3: HTTPServer
     let grpc: (server: GRPCServer, health: GRPCHealth)?
     let logger: Logger
@@ -20,8 +24,14 @@ struct Balancing<Engine: ServedEngine>: Sendable {
 
     var worker: Worker {
         let first = (isServing: true, isDraining: false, time: engine.workers.clock.now)
+        let applied = Mutex<(weights: [String: Int], version: CommitPosition?)>(([:], nil))
         return Worker("balancing", WorkerSchedule(every: Self.interval), state: first) { told, context in
-            gate.setWeights(engine.tenantWeights)
+            // A weight also applies to a user who gets its name later.
+            let newest = (weights: engine.tenantWeights, version: engine.publication.accessRecords.version)
+            if applied.withLock({ exchange(&$0, with: newest) }) != newest {
+                gate.setWeights(newest.weights)
+                engine.gates.weights.set(addingIDs(newest.weights))
+            }
             let isDraining = await engine.isDraining() || isStopping()
             let isServing = !isDraining && !engine.publication.isCutOff
             if isServing != told.isServing { grpc?.health.setAll(isServing ? .serving : .notServing) }

@@ -16,7 +16,9 @@ extension ServedEngine {
         // Three quarters of the bodies that a peer receives from one node at a time.
         let bodyCountMax = leaderLink == nil ? Int.max : 768
         let (reading, bodies) = (readThreads, outside.local)
-        let turns = AccountTurns(gate, settings, aliases: aliases, coreCount: System.coreCount, bodyCountMax: bodyCountMax) {
+        let turns = AccountTurns(
+            gate, settings, weights: gates.weights, aliases: aliases, coreCount: System.coreCount, bodyCountMax: bodyCountMax
+        ) {
             // The pools stop before the event loops, which then take no more work.
             for pool in [hashing, reading] where await pool.runBlocking({ true }) == nil { return }
             let passes: [EventLoopFuture<Void>] = loops.makeIterator().map { whenDrained($0) }

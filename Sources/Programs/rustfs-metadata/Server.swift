@@ -232,8 +232,8 @@ private struct Node: Service {
                 engineConfiguration, lifecycle: backend.lifecycle, certificates: certificates.all)
             status.setServing(true)
             let balancing = Balancing(
-                engine: backend.engine, gate: backend.gate, s3: s3, grpc: grpc, logger: logger,
-                isStopping: { !status.isServing })
+                engine: backend.engine, gate: backend.gate, addingIDs: { backend.s3Handler.authority.iam.addingIDs(to: $0) },
+                s3: s3, grpc: grpc, logger: logger, isStopping: { !status.isServing })
             let watchers = [history.worker, disks.worker, balancing.worker, accessLog?.worker].compactMap { $0 }
             let serverWorkers = backend.engine.workers.start(watchers + workers(backend))
             // They wind down while the last requests finish. The engine waits for them when it closes.

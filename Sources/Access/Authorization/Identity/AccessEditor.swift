@@ -1,4 +1,5 @@
 import Engines
+import Fairness
 import MetadataState
 
 /// Writes changes of the access records, so that each one gets through however busy its account is.
@@ -38,8 +39,8 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         // Changes of one node that share a version would only refuse each other.
         let scope: AccessOwner = engine.canStore(.accessScopes) ? owner : .cluster
         let worker = workers[scope.name]
-        await worker.turn.lock(isUrgent: isUrgent)
-        defer { worker.turn.unlock() }
+        await worker.lock.lock(isUrgent: isUrgent)
+        defer { worker.lock.unlock() }
         var lostTime = Duration.zero
         for attempt in 0..<Self.attemptCountMax {
             let hasLost = (attempt > 1 || lostTime > .seconds(1)) && scope != .cluster

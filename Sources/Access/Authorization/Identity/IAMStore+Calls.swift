@@ -1,5 +1,6 @@
 package import AccessPolicy
 import Engines
+import Fairness
 package import IAM
 import MetadataState
 import TextFormats
@@ -49,7 +50,8 @@ extension IAMStore {
             if call.action.hasPrefix("Simulate") {
                 decided = try await budget.run(for: owner.name, refusal: IAMError(S3Error.policiesTooCostly), work)
             } else {
-                decided = try await workers[isUrgent ? "urgent " + owner.name : owner.name].run(work)
+                let line = isUrgent ? "urgent " + owner.name : owner.name
+                decided = try await workers[line, Tenant(call.identity.principal)].run(work)
             }
             (isUrgent, grounds, priority) = (true, decided.grounds, decided.priority)
             return (decided.answer, decided.changes)

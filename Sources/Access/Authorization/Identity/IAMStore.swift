@@ -1,6 +1,7 @@
 import AccessPolicy
 import Crypto
 package import Engines
+package import Fairness
 import IAM
 package import MetadataState
 import Synchronization
@@ -19,7 +20,7 @@ package final class IAMStore<Engine: ObjectEngine>: Sendable {
     private let loaded = Mutex<[String: LoadedCaller]>([:])
     let budget = PolicyBudget(byteCountMax: 96 << 20)
     let editor: AccessEditor<Engine>
-    let workers = AccountWorkers()
+    let workers: AccountWorkers
     let accountByteCountMax: Int
 
     /// - Parameters:
@@ -27,8 +28,9 @@ package final class IAMStore<Engine: ObjectEngine>: Sendable {
     ///   - webIdentities: nil: no identity provider is trusted.
     package init(
         engine: Engine, accounts: S3CredentialStore, sealer: SecretSealer, webIdentities: (any WebIdentityVerifier)? = nil,
-        accountByteCountMax: Int? = nil
+        accountByteCountMax: Int? = nil, weights: TenantWeights = TenantWeights()
     ) {
+        workers = AccountWorkers(weights: weights)
         self.accountByteCountMax = accountByteCountMax ?? IAMRoom.defaultByteCountMax
         self.engine = engine
         editor = AccessEditor(engine)

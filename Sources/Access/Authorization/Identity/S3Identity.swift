@@ -1,4 +1,5 @@
 package import AccessPolicy
+import Fairness
 import IAM
 package import MetadataState
 
@@ -22,9 +23,9 @@ extension S3Identity {
             accessKey: credential.accessKey, owner: credential.owner, isVersion2: isVersion2, recorded: credential.recorded)
     }
 
-    /// Who signs nothing. The canonical id is the one that S3 has for all of them.
+    /// Who signs nothing.
     package static let anonymous = S3Identity(
-        accessKey: "", owner: Owner(canonicalID: "65a011a29cdf8ec533ec3d1ccaae921c", displayName: "anonymous"))
+        accessKey: "", owner: Owner(canonicalID: Tenant.anonymousID, displayName: "anonymous"))
 
     package var isAnonymous: Bool { accessKey.isEmpty }
     /// Of an account of the configuration, which may do all in it.

@@ -1,4 +1,6 @@
+import Engines
 package import Fairness
+import IAM
 import MetadataState
 package import NIOCore
 import RequestLog
@@ -27,18 +29,36 @@ extension ClientRequest {
 extension AccessAuthority {
     /// Runs `body` when the gate admits it.
     /// - Throws: `SlowDown`, without having run it.
-    package func inTurn<Value>(
+    package func throughGate<Value>(
         of tenant: Tenant, byteCount: UInt64 = 0, work: TimedWork? = nil, on eventLoop: any EventLoop,
         _ body: () async throws(S3Error) -> Value
     ) async throws(S3Error) -> Value {
         guard let gate else { return try await body() }
         let waiting = Phase.share.enter()
-        let turn = await gate.turn(for: tenant, byteCount: byteCount, on: eventLoop)
+        let pass = await gate.pass(for: tenant, byteCount: byteCount, on: eventLoop)
         waiting.end()
-        guard let turn else { throw .throttled }
+        guard let pass else { throw .throttled }
         let value = try await body()
-        turn.end(after: work)
+        pass.end(after: work)
         return value
+    }
+}
+
+extension IAMStore {
+    /// - Parameter weights: by `Tenant.label`.
+    /// - Returns: the same, and also by the id of each account, user and role that has one of these names.
+    package func addingIDs(to weights: [String: Int]) -> [String: Int] {
+        var all = weights
+        let records = engine.accessRecords
+        for (account, owner) in accounts.owners {
+            all[owner.canonicalID] = weights[Tenant(.user, owner.displayName).label]
+            let directory = directory(records, for: AccessOwner(account))
+            for (label, weight) in weights where !label.hasPrefix("bucket:") {
+                let name = String(label.drop { $0 != ":" }.dropFirst())
+                if let id = directory.id(ofRole: label.hasPrefix("role:"), named: name, account: account) { all[id] = weight }
+            }
+        }
+        return all
     }
 }
 

@@ -1,5 +1,6 @@
 import AccessPolicy
 import Engines
+import Fairness
 import IAM
 import MetadataState
 import Synchronization
@@ -56,8 +57,8 @@ final class DocumentCache: Sendable {
         if let known = self[position, stateID] { return known }
         let account = bucket.owner.canonicalID
         let worker = workers[account]
-        await worker.turn.lock()
-        defer { worker.turn.unlock() }
+        await worker.lock.lock()
+        defer { worker.lock.unlock() }
         if let known = self[position, stateID] { return known }
         let stored = try await engine.getBucketDocuments(
             BucketReference(name: bucket.name, documents: position), read: .eventual)

@@ -1,4 +1,5 @@
 package import AccessPolicy
+import Fairness
 import Synchronization
 
 /// Bounds what an account's policies cost beyond the caches: the time spent compiling them, and the memory
@@ -50,9 +51,9 @@ package final class PolicyBudget: Sendable {
         for name: String, refusal: Failure, _ work: @escaping @Sendable () throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         let worker = workers[name]
-        guard worker.turn.waitingCount < Self.waitingCountMax else { throw refusal }
-        await worker.turn.lock()
-        defer { worker.turn.unlock() }
+        guard worker.lock.waitingCount < Self.waitingCountMax else { throw refusal }
+        await worker.lock.lock()
+        defer { worker.lock.unlock() }
         await worker.pause(for: pause(of: name))
         return try await worker.run { [self] () throws(Failure) -> Value in
             let start = ContinuousClock.now

@@ -1,3 +1,4 @@
+import Fairness
 package import MetadataState
 import Synchronization
 

@@ -1,24 +1,36 @@
-import MetadataState
+package import Fairness
+package import MetadataState
 import Synchronization
 
-/// Joins the leases of many callers into few questions, and asks one at a time.
-final class LeaseQueue: Sendable {
-    typealias Outcome = Result<[LeaseTime], EngineError>
-    typealias Ask = @Sendable ([LeaseReference]) async -> Outcome
+/// Joins the leases of many callers into few questions, and asks one at a time. Accounts and tenants take turns, so that one's flood
+/// cannot let another's leases expire.
+package final class LeaseQueue: Sendable {
+    package typealias Outcome = Result<[LeaseTime], EngineError>
+    package typealias Ask = @Sendable ([LeaseReference]) async -> Outcome
 
-    private typealias Backlog = LeaseBacklog<CheckedContinuation<Outcome, Never>>
+    private typealias Request = (leases: [LeaseReference], caller: CheckedContinuation<Outcome, Never>)
+
+    /// Enough for all the leases of an account at once.
+    private static let countPerAccountMax = 256_000
 
     private let pause: Duration
-    private let state = Mutex<(backlog: Backlog, isSending: Bool)>((Backlog(), false))
+    private let weights: TenantWeights
+    private let state = Mutex<(queue: FairQueue<String, Request>, isSending: Bool)>((FairQueue(), false))
 
     /// - Parameter pause: between two questions, unless they are full.
-    init(pause: Duration) { self.pause = pause }
+    package init(pause: Duration, weights: TenantWeights = TenantWeights()) { (self.pause, self.weights) = (pause, weights) }
 
-    /// - Parameter ask: the same for all callers. It returns one time for each lease.
-    func times(of leases: [LeaseReference], ask: @escaping Ask) async -> Outcome {
-        await withCheckedContinuation { (caller: CheckedContinuation<Outcome, Never>) in
+    /// - Parameters:
+    ///   - leases: of one holder.
+    ///   - ask: the same for all callers. It returns one time for each lease.
+    package func times(of leases: [LeaseReference], ask: @escaping Ask) async -> Outcome {
+        let (account, holder) = (leases.first?.account ?? "", leases.first?.holder ?? "")
+        let claim = weights.claim(ofActor: holder.isEmpty ? account : holder, cost: max(1, leases.count))
+        return await withCheckedContinuation { (caller: CheckedContinuation<Outcome, Never>) in
             let wasSending = state.withLock { state -> Bool? in
-                guard state.backlog.add(leases, for: caller) else { return nil }
+                guard state.queue.add((leases, caller), claim, of: account, costMax: Self.countPerAccountMax) else {
+                    return nil
+                }
                 return exchange(&state.isSending, with: true)
             }
             guard let wasSending else {
@@ -41,18 +53,19 @@ final class LeaseQueue: Sendable {
                 }
             case .failure(let error):
                 // Otherwise each of the others would wait for a timeout of its own, in turn.
-                let others = state.withLock { $0.backlog.take(countMax: .max) }
+                let others = state.withLock { $0.queue.takeBatch(capacity: .max) }
                 for request in batch + others { request.caller.resume(returning: .failure(error)) }
             }
-            let isBusy = leases.count == LeaseQuestion.countMax || state.withLock { $0.backlog.count > LeaseQuestion.countMax }
+            let isBusy =
+                leases.count == LeaseQuestion.countMax || state.withLock { $0.queue.waiting.cost > LeaseQuestion.countMax }
             if !isBusy, pause > .zero { try? await Task.sleep(for: pause) }
         }
     }
 
-    private func takeBatch() -> [Backlog.Request]? {
+    private func takeBatch() -> [Request]? {
         state.withLock { state in
-            state.isSending = state.backlog.count > 0
-            return state.isSending ? state.backlog.take(countMax: LeaseQuestion.countMax) : nil
+            state.isSending = state.queue.waiting.count > 0
+            return state.isSending ? state.queue.takeBatch(capacity: LeaseQuestion.countMax) : nil
         }
     }
 }

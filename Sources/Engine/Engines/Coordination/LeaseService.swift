@@ -18,13 +18,15 @@ package final class LeaseService: Sendable {
     private let keeperTerm = Atomic<UInt64>(0)
     /// The applied index at which there were no leases. Only a later entry can add one.
     private let idleIndex = Mutex<UInt64?>(nil)
-    private let keepAlives = LeaseQueue(pause: LeaseService.pause)
-    private let inquiries = LeaseQueue(pause: .zero)
+    private let keepAlives: LeaseQueue
+    private let inquiries: LeaseQueue
     package let callers: CallerChecks
     private let renewals = Atomic<Int>(0)
 
     package init(_ engine: any CoordinatedEngine) {
         (self.engine, clock, start) = (engine, engine.workers.clock, engine.workers.clock.now)
+        keepAlives = LeaseQueue(pause: Self.pause, weights: engine.gates.weights)
+        inquiries = LeaseQueue(pause: .zero, weights: engine.gates.weights)
         callers = CallerChecks(engine)
     }
 

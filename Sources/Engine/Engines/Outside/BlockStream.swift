@@ -1,4 +1,5 @@
 import BodyIdentity
+import Fairness
 import MetadataState
 import NIOCore
 
@@ -11,12 +12,12 @@ struct BlockStream: Sendable {
     private(set) var unread: Range<UInt64>
     private let body: StoredBody
     private let stream: any OutsideStream
-    private let permit: MemoryAllowance.Permit?
+    private let permit: MemoryPermit?
     private var piece = ByteBuffer()
 
     static func open(
         _ blocks: Range<UInt64>, of body: StoredBody, _ copy: OutsideCopy, in store: WatchedStore,
-        permit: MemoryAllowance.Permit?
+        permit: MemoryPermit?
     ) async throws(OutsideStoreError) -> BlockStream {
         let stream = try await store.get(
             copy.key(segment: blocks.lowerBound / OutsideSegments.blockCount),

@@ -1,3 +1,4 @@
+import Fairness
 package import NIOPosix
 package import BodyIdentity
 package import FileAccess
@@ -21,7 +22,7 @@ package final class BodyRouter: Sendable {
     /// The cache is used only by a node that has outside stores, or that learns that it is a reader.
     private let isCacheDormant = Mutex(true)
     /// For a reader's requests to the members.
-    private let peerReads = MemoryAllowance(byteCountMax: 32 << 20)
+    private let peerReads = MemoryShare(of: BytePool(byteCountMax: 32 << 20, isStrict: true))
     private let workers: WorkerRunner
 
     package init(
@@ -130,7 +131,7 @@ package final class BodyRouter: Sendable {
 
     package var figures: OutsideFigures {
         var figures = OutsideFigures(stores: stores.map(\.figures), unconfiguredStores: missingStores())
-        figures.bufferedByteCount = stores.reduce(0) { $0 + $1.uploads.byteCount }
+        figures.bufferedByteCount = stores.reduce(0) { $0 + $1.uploads.heldByteCount }
         if !isCacheDormant.withLock({ $0 }) { cache?.report(to: &figures) }
         return figures
     }

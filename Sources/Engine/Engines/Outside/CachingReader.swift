@@ -1,4 +1,5 @@
 import BodyIdentity
+import Fairness
 import MetadataState
 import NIOCore
 import ObjectDataStore
@@ -16,11 +17,11 @@ final class CachingReader: StoredBodyReader {
 
     private let source: any StoredBodyReader
     private let cache: SegmentCache?
-    private let memory: MemoryAllowance
+    private let memory: MemoryShare
     private let cursor = Mutex(Cursor())
 
     /// - Parameter source: returns whole blocks when it is asked for whole blocks.
-    init(_ source: any StoredBodyReader, cache: SegmentCache?, memory: MemoryAllowance) {
+    init(_ source: any StoredBodyReader, cache: SegmentCache?, memory: MemoryShare) {
         (self.source, self.cache, self.memory) = (source, cache, memory)
     }
 
@@ -53,7 +54,7 @@ final class CachingReader: StoredBodyReader {
 
     private func fetch(_ blocks: Range<UInt64>, of body: StoredBody) async throws(BodyStoreError) -> BlockRun {
         let (first, byteCount) = (blocks.lowerBound, body.byteCount(ofBlocks: blocks))
-        guard let permit = await memory.take(byteCount, within: Self.patience) else {
+        guard let permit = await memory.permit(byteCount, within: Self.patience) else {
             throw BodyStoreError(
                 reported: EngineError(.unavailable, "too many reads are waiting for other nodes"), isLoss: false)
         }

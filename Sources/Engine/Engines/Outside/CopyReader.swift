@@ -1,4 +1,5 @@
 import BodyIdentity
+import Fairness
 import MetadataState
 import NIOCore
 import ObjectDataStore
@@ -135,7 +136,7 @@ final class CopyReader: Sendable {
 
     private func open(_ read: Read) async throws(OutsideStoreError) -> BlockStream {
         let all = BlockRun.blocks(covering: read.expected)
-        let permit = all.count > read.blocks.count ? read.store.downloads.takeAtOnce(BlockStream.bufferedByteCount) : nil
+        let permit = all.count > read.blocks.count ? read.store.downloads.permitAtOnce(BlockStream.bufferedByteCount) : nil
         return try await BlockStream.open(
             permit == nil ? read.blocks : all, of: read.body, read.copy, in: read.store, permit: permit)
     }
@@ -149,7 +150,7 @@ final class CopyReader: Sendable {
                 read.plan?.spans.first { $0.body != read.body }
             }
         guard let (body, range) = next, cache?.contains(range.prefix(1), of: body.id) != true,
-            let permit = read.store.downloads.takeAtOnce(BlockStream.bufferedByteCount)
+            let permit = read.store.downloads.permitAtOnce(BlockStream.bufferedByteCount)
         else { return nil }
         let blocks = BlockRun.blocks(covering: range)
         let task = Task { [bodies] () -> BlockStream? in

@@ -1,4 +1,5 @@
 package import BodyIdentity
+import Fairness
 import FileAccess
 import Maintenance
 package import MetadataState
@@ -11,7 +12,7 @@ import Synchronization
 package actor OutsideWriter: ObjectBodyWriter {
     private struct Segment {
         var bytes = ByteBuffer()
-        var permits: [MemoryAllowance.Permit] = []
+        var permits: [MemoryPermit] = []
         var permittedByteCount = 0
     }
 
@@ -37,8 +38,7 @@ package actor OutsideWriter: ObjectBodyWriter {
     private let store: WatchedStore
     private let engine: any CoordinatedEngine
     private let byteCountMax: UInt64?
-    /// Whose share of the memory it takes. Nil for a move.
-    private let account: String?
+    private let memory: MemoryShare
     /// When the last successful reservation or renewal was proposed.
     private var renewed: ContinuousClock.Instant
     private var filling: Segment?
@@ -48,7 +48,9 @@ package actor OutsideWriter: ObjectBodyWriter {
     /// Set once the writer has failed, finished or been aborted.
     private var refusal: EngineError?
 
-    /// - Parameter byteCountMax: lets a short body take less memory than a segment.
+    /// - Parameters:
+    ///   - byteCountMax: lets a short body take less memory than a segment.
+    ///   - account: whose share of the memory it takes. Nil for a move.
     init(
         _ copy: OutsideCopy, reserved: ContinuousClock.Instant, byteCountMax: UInt64?, account: String?, in store: WatchedStore,
         _ engine: any CoordinatedEngine
@@ -56,7 +58,7 @@ package actor OutsideWriter: ObjectBodyWriter {
         self.copy = copy
         renewed = reserved
         self.byteCountMax = byteCountMax
-        self.account = account
+        memory = store.uploads.share(of: account)
         self.store = store
         self.engine = engine
     }
@@ -144,14 +146,14 @@ package actor OutsideWriter: ObjectBodyWriter {
         let rest = whole - segment.permittedByteCount
         let wholeMax = Int(OutsideSegments(length: OutsideSegments.contentByteCount).storedByteCount(of: 0))
         // Growing copies the bytes, which a long upload is spared while nobody needs the memory.
-        if rest > Self.stepByteCount, start == 0 || !store.uploads.isPlentiful,
-            let permit = store.uploads.takePart(Self.stepByteCount, ofAtMost: wholeMax, for: account)
+        if rest > Self.stepByteCount, start == 0 || store.uploads.heldByteCount >= store.uploads.byteCountMax / 4,
+            let permit = memory.permit(part: Self.stepByteCount, ofAtMost: wholeMax)
         {
             segment.permits.append(permit)
             segment.permittedByteCount += Self.stepByteCount
             return
         }
-        guard let permit = await store.uploads.take(rest, for: account, within: Self.memoryPatience) else {
+        guard let permit = await memory.permit(rest, within: Self.memoryPatience) else {
             throw EngineError(store: store.name, "has too many uploads in progress", "they fill storage.upload_buffer_bytes")
         }
         segment.permits.append(permit)

@@ -1,3 +1,4 @@
+import Fairness
 import Logging
 import Maintenance
 import MetadataState
@@ -51,9 +52,9 @@ final class WatchedStore: OutsideStore {
     let name: String
     /// The id that the store gets if this process is the one to register it.
     let proposedID = OutsideID.random()
-    let uploads: MemoryAllowance
+    let uploads: BytePool
     /// For GETs that stay open while their clients take their time. Beyond it, each read is a GET of its own.
-    let downloads = MemoryAllowance(byteCountMax: 128 * BlockStream.bufferedByteCount)
+    let downloads = MemoryShare(of: BytePool(byteCountMax: 128 * BlockStream.bufferedByteCount, isStrict: true))
     let unnotedClaims = Mutex<[OutsideClaim]>([])
     let introduction = Mutex(StoreIntroduction())
     private let client: any OutsideStore
@@ -64,7 +65,7 @@ final class WatchedStore: OutsideStore {
 
     init(_ store: OutsideSettings.Store, uploadByteCount: Int, logger: Logger) {
         (name, client, self.logger) = (store.name, store.client, logger)
-        uploads = MemoryAllowance(byteCountMax: uploadByteCount)
+        uploads = BytePool(byteCountMax: uploadByteCount, isStrict: true)
         state = Mutex(State(figures: OutsideFigures.Store(name: store.name)))
     }
 

@@ -1,3 +1,4 @@
+import Fairness
 import KeyValueStore
 package import MetadataState
 import NIOPosix
@@ -22,12 +23,15 @@ extension CoordinatedEngine {
     }
 
     /// - Returns: nil if the work is cheap, or the cluster's own.
-    private func claim(for payload: MetadataOperation.Payload) -> WorkGate.Claim? {
+    private func claim(for payload: MetadataOperation.Payload) -> WorkClaim? {
         let microseconds = WorkEstimate(publication: publication).microseconds(of: payload)
         guard microseconds > Self.freeMicrosecondsMax, let account = account(payingFor: payload) else { return nil }
-        return WorkGate.Claim(
-            account: account, caller: payload.cause?.actor ?? "", microseconds: microseconds,
-            byteCount: payload.approximateByteCount)
+        var claim = gates.weights.claim(ofActor: payload.cause?.actor ?? account, cost: microseconds)
+        if claim.tenant == Tenant.anonymousID, let bucket = payload.changes.lazy.compactMap({ $0.bucket }).first {
+            claim = gates.weights.claim(of: Tenant(.bucket, bucket.name).label, cost: microseconds)
+        }
+        claim.byteCount = payload.approximateByteCount
+        return WorkClaim(claim, of: account)
     }
 
     private func account(payingFor payload: MetadataOperation.Payload) -> String? {

@@ -1,3 +1,4 @@
+package import Fairness
 import MetadataState
 import NIOCore
 import Synchronization
@@ -7,6 +8,8 @@ package final class WorkGates: Sendable {
     /// With three nodes at this limit, a write finds about 100 ms of work ahead of it.
     static let logMicroseconds = 36_000
 
+    /// The server sets them. All queues of the node use them.
+    package let weights = TenantWeights()
     let log: WorkGate
     let readThreads: WorkGate
 
@@ -33,13 +36,12 @@ package final class WorkGates: Sendable {
     }
 }
 
-/// Runs `WorkShares`. Any thread may call it.
+/// Holds costly work back, so that what is queued ahead of anybody else stays short. Any thread may call it.
 final class WorkGate: Sendable {
     typealias Completion = @Sendable (Result<MetadataOutcome?, EngineError>) -> Void
-    typealias Claim = WorkShares<Job>.Claim
 
-    struct Job: Sendable {
-        let start: @Sendable () -> Void
+    private struct Job: Sendable {
+        let start: @Sendable (QueueTicket) -> Void
         let completion: Completion
     }
 
@@ -49,68 +51,83 @@ final class WorkGate: Sendable {
     }
 
     fileprivate let neighbours = Mutex(Neighbours())
-    private let shares: Mutex<WorkShares<Job>>
+    private let queue = Mutex(FairQueue<String, Job>())
+    private let capacity: Int
+    private let refusals = Atomic<UInt64>(0)
     private let waitMilliseconds: UInt64?
     private let isClosed = Atomic(false)
     private let hasTimer = Atomic(false)
 
     init(capacityMicroseconds: Int, waitMilliseconds: UInt64?) {
-        shares = Mutex(WorkShares(capacityMicroseconds: capacityMicroseconds))
+        capacity = capacityMicroseconds
         self.waitMilliseconds = waitMilliseconds
     }
 
-    var waitingCount: Int { shares.withLock { $0.waitingCount } }
-    var refusedCount: UInt64 { shares.withLock { $0.refusedCount } }
+    var waitingCount: Int { queue.withLock { $0.waiting.count } }
+    var refusedCount: UInt64 { refusals.load(ordering: .relaxed) }
 
     /// In milliseconds.
     static var now: UInt64 { NIODeadline.now().uptimeNanoseconds / 1_000_000 }
 
     /// - Parameter work: must not block, and must call its argument once. If it never starts, `completion` gets an error.
     func run(
-        _ claim: Claim, since arrival: UInt64, completion: @escaping Completion,
+        _ claim: WorkClaim, since arrival: UInt64, completion: @escaping Completion,
         _ work: @escaping @Sendable (@escaping Completion) -> Void
     ) {
         if isClosed.load(ordering: .relaxed) {
             return completion(.failure(EngineError(.unavailable, "the engine is stopping")))
         }
         let claim = claim.isLarge && neighbours.withLock({ $0 }).areActive(claim.account) ? claim.besideNeighbours : claim
-        let start: @Sendable () -> Void = { [self] in
+        let start: @Sendable (QueueTicket) -> Void = { [self] ticket in
             let begin = Self.now
             work { [self] result in
-                finish(claim, after: Self.now - begin)
+                finish(claim, ticket, after: Self.now - begin)
                 completion(result)
             }
         }
         let deadline = waitMilliseconds.map { arrival + $0 } ?? UInt64.max
-        switch shares.withLock({ $0.enter(Job(start: start, completion: completion), claim, deadline: deadline) }) {
-        case .started: start()
+        let job = Job(start: start, completion: completion)
+        // A tenant may have as much waiting as a single node's queue holds.
+        let entrance = queue.withLock {
+            $0.enter(
+                job, claim.claim, of: claim.account, capacity: capacity, deadline: deadline, countMax: WriteQueue<Job>.countMax,
+                byteCountMax: WriteQueue<Job>.byteCountMax)
+        }
+        switch entrance {
+        case .started(let ticket): start(ticket)
         case .waiting: if waitMilliseconds != nil { watchDeadlines() }
-        case .refused: completion(.failure(.overloaded))
+        case .refused: refuse([job])
         }
     }
 
     fileprivate func close() async {
         isClosed.store(true, ordering: .relaxed)
-        while !shares.withLock({ $0.isIdle }) { try? await Task.sleep(for: .milliseconds(1)) }
+        while queue.withLock({ $0.load.count }) > 0 { try? await Task.sleep(for: .milliseconds(1)) }
     }
 
-    private func finish(_ claim: Claim, after milliseconds: UInt64) {
-        let rest = shares.withLock { $0.restMilliseconds(after: claim, took: milliseconds) }
-        guard rest > 0, !isClosed.load(ordering: .relaxed) else { return leave(claim) }
+    private func finish(_ claim: WorkClaim, _ ticket: QueueTicket, after milliseconds: UInt64) {
+        let hasBacklog = queue.withLock { $0.waiting(of: claim.account).count > 0 }
+        let rest = claim.restMilliseconds(after: milliseconds, hasBacklog: hasBacklog)
+        guard rest > 0, !isClosed.load(ordering: .relaxed) else { return leave(ticket) }
         Task.detached { [self] in
             try? await Task.sleep(for: .milliseconds(rest))
-            leave(claim)
+            leave(ticket)
         }
     }
 
-    private func leave(_ claim: Claim) {
-        let (started, expired) = shares.withLock { $0.leave(claim, at: Self.now) }
+    private func leave(_ ticket: QueueTicket) {
+        let (started, expired) = queue.withLock { $0.leave(ticket, capacity: capacity, at: Self.now) }
         if started.isEmpty, expired.isEmpty { return }
         // Not on this thread: it may be Raft's, and jobs that fail at once would nest until the stack overflows.
         Task {
-            for job in started { job.start() }
-            for job in expired { job.completion(.failure(.overloaded)) }
+            for (job, ticket) in started { job.start(ticket) }
+            refuse(expired)
         }
+    }
+
+    private func refuse(_ jobs: [Job]) {
+        refusals.add(UInt64(jobs.count), ordering: .relaxed)
+        for job in jobs { job.completion(.failure(.overloaded)) }
     }
 
     /// Without a quorum, nothing leaves for a whole timeout.
@@ -119,7 +136,7 @@ final class WorkGate: Sendable {
         Task.detached { [self] in
             try? await Task.sleep(for: .milliseconds(100))
             hasTimer.store(false, ordering: .sequentiallyConsistent)
-            for job in shares.withLock({ $0.expire(at: Self.now) }) { job.completion(.failure(.overloaded)) }
+            refuse(queue.withLock { $0.expire(at: Self.now) })
             if waitingCount > 0 { watchDeadlines() }
         }
     }

@@ -35,13 +35,13 @@ extension S3Service {
         }
         report.admit(admitted.request.facts)
         if await request.room?.admit(as: admitted.request.identity.owner.canonicalID) == false { throw .beyondShare }
-        return try await authority.inTurn(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
+        return try await authority.throughGate(of: admitted.request.facts.tenant, byteCount: .max, on: request.eventLoop) {
             () async throws(S3Error) -> HTTPResponse in
             var put = admitted.request
             put.facts.admit(try await operations.access.decide(put.facts))
             put.body = try await S3RequestBody(
                 .streamed(body), plan: admitted.plan, hashing: hashing, eventLoop: request.eventLoop,
-                line: operations.objects.line(of: put.identity))
+                line: operations.objects.line(of: put.identity, bucket: put.bucket))
             do throws(S3Error) {
                 return HTTPResponse(toForm: fields, of: put, stored: try await perform(put))
             } catch { throw body.failure ?? error }

@@ -122,7 +122,7 @@ extension S3Operations {
         cipher: ObjectCipher?, storageClass: String?, part: UInt16? = nil
     ) async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) {
         if range.upperBound - range.lowerBound <= UInt64(VersionBody.inlineByteCountMax) {
-            return try await objects.inTurn(of: request.identity) {
+            return try await objects.inTurn(of: request.identity, bucket: request.bucket) {
                 [hasher] () async throws(S3Error) -> (body: VersionBody, hasher: ContentHasher) in
                 let bytes = try await wholeContent(range, reader, request)
                 return (.inline(bytes), try await objects.hashing(bytes, with: hasher, on: request.eventLoop))
@@ -165,7 +165,7 @@ extension S3Operations {
         _ request: S3Request
     ) async throws(S3Error) -> ContentHasher {
         let read = { @Sendable [objects] (offset: UInt64) async throws(S3Error) -> ByteBuffer in
-            try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> ByteBuffer in
+            try await objects.inTurn(of: request.identity, bucket: request.bucket) { () async throws(S3Error) -> ByteBuffer in
                 try await request.answering { () async throws(EngineError) in try await reader.next(in: range, at: offset) }
             }
         }

@@ -122,19 +122,22 @@ extension S3Operations {
     ) async throws(S3Error) -> HTTPResponseBody {
         let first = try await request.answering { () async throws(EngineError) in
             try await nextPiece(
-                of: reader, in: range, at: range.lowerBound, HTTPResponsePiece.firstByteCountMax, for: request.identity)
+                of: reader, in: range, at: range.lowerBound, HTTPResponsePiece.firstByteCountMax, for: request.identity,
+                in: request.bucket)
         }
         if UInt64(first.readableBytes) == range.upperBound - range.lowerBound { return .bytes(first) }
         let unsent = FirstPiece(first)
-        return .streamed(byteCount: range.upperBound - range.lowerBound) { [self, identity = request.identity] writer in
-            try await send(reader, range: range, first: unsent, to: writer, for: identity)
+        return .streamed(byteCount: range.upperBound - range.lowerBound) {
+            [self, identity = request.identity, bucket = request.bucket] writer in
+            try await send(reader, range: range, first: unsent, to: writer, for: identity, in: bucket)
         }
     }
 
     private func nextPiece(
-        of reader: Plaintext, in range: Range<UInt64>, at offset: UInt64, _ byteCountMax: Int, for identity: S3Identity
+        of reader: Plaintext, in range: Range<UInt64>, at offset: UInt64, _ byteCountMax: Int, for identity: S3Identity,
+        in bucket: String
     ) async throws(EngineError) -> ByteBuffer {
-        let turn = await objects.line(of: identity)?.take()
+        let turn = await objects.line(of: identity, bucket: bucket)?.take()
         defer { turn?.end() }
         return try await reader.next(in: range, at: offset, maxByteCount: byteCountMax)
     }
@@ -142,13 +145,13 @@ extension S3Operations {
     /// A failure breaks the transfer off: never wrong bytes, never a short object.
     private func send(
         _ reader: Plaintext, range: Range<UInt64>, first: FirstPiece, to writer: any HTTPResponseWriter,
-        for identity: S3Identity
+        for identity: S3Identity, in bucket: String
     ) async throws {
         var offset = range.lowerBound + UInt64(first.byteCount)
         var pieceByteCountMax = try await writer.write(first.take())
         while offset < range.upperBound {
             try await access.credentials.requireValid(identity)
-            let piece = try await nextPiece(of: reader, in: range, at: offset, pieceByteCountMax, for: identity)
+            let piece = try await nextPiece(of: reader, in: range, at: offset, pieceByteCountMax, for: identity, in: bucket)
             offset += UInt64(piece.readableBytes)
             pieceByteCountMax = try await writer.write(consume piece)
         }

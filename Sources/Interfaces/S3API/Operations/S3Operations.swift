@@ -28,14 +28,15 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
         engine: Engine, region: String, hashing: S3HashingPool, credentials: S3CredentialStore = S3CredentialStore([]),
         defaultOwnership: ObjectOwnership = .bucketOwnerEnforced, notificationTargets: (any NotificationTargets)? = nil,
         keys: (any KeyService)? = nil, lifecycleDay: LifecycleDay = .real, allowsCustomerKeysWithoutTLS: Bool = false,
-        turns: AccountTurns? = nil, audit: AuditLog? = nil, levels: LevelSettings = LevelSettings()
+        turns: AccountTurns? = nil, weights: TenantWeights = TenantWeights(), audit: AuditLog? = nil,
+        levels: LevelSettings = LevelSettings()
     ) {
         (self.lifecycleDay, self.allowsCustomerKeysWithoutTLS) = (lifecycleDay, allowsCustomerKeysWithoutTLS)
         self.notificationTargets = notificationTargets
         self.audit = audit
         self.engine = engine
         self.region = region
-        access = AccessDecider(engine: engine, credentials: credentials, region: region, levels: levels)
+        access = AccessDecider(engine: engine, credentials: credentials, region: region, levels: levels, weights: weights)
         objects = ObjectOperations(
             access: access, hashing: hashing, defaultOwnership: defaultOwnership, keys: keys, turns: turns)
     }

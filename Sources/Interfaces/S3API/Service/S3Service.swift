@@ -45,14 +45,14 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         let iam = IAMStore(
             engine: engine, accounts: configuration.credentials,
             sealer: SecretSealer(masterSecrets: configuration.masterSecrets), webIdentities: configuration.webIdentities,
-            accountByteCountMax: configuration.iamByteCountMax)
+            accountByteCountMax: configuration.iamByteCountMax, weights: configuration.weights)
         authority = AccessAuthority(iam, gate: configuration.gate, clock: configuration.clock, logger: logger)
         let credentials = authority.credentials
         self.operations = S3Operations(
             engine: engine, region: configuration.region, hashing: hashing, credentials: credentials,
             defaultOwnership: configuration.objectOwnership, notificationTargets: configuration.notificationTargets, keys: keys,
             lifecycleDay: configuration.lifecycleDay, allowsCustomerKeysWithoutTLS: configuration.allowsCustomerKeysWithoutTLS,
-            turns: configuration.turns, audit: authority.audit, levels: configuration.levels)
+            turns: configuration.turns, weights: configuration.weights, audit: authority.audit, levels: configuration.levels)
         self.configuration = configuration
         self.verifier = SignatureVerifier(
             region: configuration.region, credentials: credentials, limits: configuration.limits,
@@ -143,8 +143,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             if let gate = authority.gate {
                 let byteCount = admitted.plan.declaredByteCount ?? (call.hasWholeBody ? 0 : .max)
                 call.work = admitted.request.facts.timedWork(byteCount: byteCount)
-                call.turn = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
-                if case nil = call.turn { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
+                call.pass = gate.enter(admitted.request.facts.tenant, byteCount: byteCount)
+                if case nil = call.pass { return wait(at: gate, with: admitted, byteCount: byteCount, call) }
             }
             return try reply(to: consume admitted, call)
         } catch { return reply(to: call, refusedWith: error) }
@@ -212,12 +212,12 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     private func wait(at gate: TenantGate, with admitted: AdmittedRequest, byteCount: UInt64, _ call: S3Call) -> HTTPReply {
         .promised(holding: admitted.heldByteCount) { [self] promise in
             let start = NIODeadline.now()
-            gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { turn in
+            gate.wait(admitted.request.facts.tenant, byteCount: byteCount, on: call.request.eventLoop) { pass in
                 call.report.timing.waited(.share, since: start)
                 promise.complete { [self] in
-                    guard let turn else { return .now(response(.failure(.throttled), call)) }
+                    guard let pass else { return .now(response(.failure(.throttled), call)) }
                     var resumed = call
-                    resumed.turn = turn
+                    resumed.pass = pass
                     do throws(S3Error) { return try reply(to: admitted, resumed) } catch {
                         return .now(response(.failure(error), resumed))
                     }
@@ -247,7 +247,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                     let source = timed.map { HTTPRequestBody.streamed($0) } ?? body
                     request.body = try await S3RequestBody(
                         source, plan: plan, hashing: hashing, eventLoop: eventLoop,
-                        line: operations.objects.line(of: request.identity))
+                        line: operations.objects.line(of: request.identity, bucket: request.facts.bucket))
                     if request.operation.row.body == .document, case .streamed = request.body {
                         // As long as it takes, the caller's rights may go.
                         let document = try await request.body.collect(upTo: AdmittedRequest.documentByteCountMax)
@@ -331,7 +331,9 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
 
     /// Deciding may have to load and compile the bucket's documents.
     private func rightInTurn(of request: S3Request) async throws(S3Error) -> BucketRight {
-        let turn = takesTurn(request.operation) ? await operations.objects.line(of: request.identity)?.take() : nil
+        let turn =
+            takesTurn(request.operation)
+            ? await operations.objects.line(of: request.identity, bucket: request.facts.bucket)?.take() : nil
         defer { turn?.end() }
         return try await operations.access.right(of: request.facts)
     }
@@ -339,7 +341,8 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     func perform(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
         guard takesTurn(request.operation) else { return try await performAndRetry(request) }
         // Retries keep the turn. At the end of the line, their decisions would be outdated again.
-        return try await operations.objects.inTurn(of: request.identity) { () async throws(S3Error) -> HTTPResponse in
+        return try await operations.objects.inTurn(of: request.identity, bucket: request.facts.bucket) {
+            () async throws(S3Error) -> HTTPResponse in
             try await performAndRetry(request)
         }
     }
@@ -390,7 +393,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
                 watch(bodyOf: &response, call.report)
                 isTimed = false
             }
-            call.endTurn(isTimed: isTimed)
+            call.leaveGate(isTimed: isTimed)
             addCommonHeaders(&response, requestID: call.requestID, levelOf: call.report)
             metrics.record(successOf: call.routed, status: response.status, since: call.begin)
             if call.report.isAudited {
@@ -398,7 +401,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
             }
             return response
         case .failure(let error):
-            call.endTurn(isTimed: error.status.code == 404)
+            call.leaveGate(isTimed: error.status.code == 404)
             metrics.record(call.routed?.metricsName, status: error.httpStatus, error: error.code, since: call.begin)
             authority.audit.write(error, call.request, requestID: call.requestID)
             call.report.fail(with: error)
@@ -449,7 +452,7 @@ private struct S3Call: Sendable {
     /// What a browser is told of its page's right to see the answer.
     var crossOriginHeaders = HTTPResponseHeaders()
     /// Ends when the response's head is ready, so a slow download holds none.
-    var turn: TenantGate.Turn?
+    var pass: TenantGate.Pass?
     var work: TimedWork?
 
     init(_ report: RequestReport) {
@@ -464,7 +467,7 @@ private struct S3Call: Sendable {
     var hasWholeBody: Bool { if case .collected = report.request.body { true } else { false } }
 
     /// A write with a streamed body is timed from the body's end instead.
-    func endTurn(isTimed: Bool) { turn?.end(after: isTimed && (work == .read || hasWholeBody) ? work : nil) }
+    func leaveGate(isTimed: Bool) { pass?.end(after: isTimed && (work == .read || hasWholeBody) ? work : nil) }
 }
 
 /// An admitted request until its response. The callbacks on its way share it: each would otherwise copy some thirty references.

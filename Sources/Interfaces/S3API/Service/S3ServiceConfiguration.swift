@@ -42,6 +42,7 @@ package struct S3ServiceConfiguration: Sendable {
     package var gate: TenantGate?
     /// Nil: accounts take no turns for their costly steps.
     package var turns: AccountTurns?
+    package var weights = TenantWeights()
 
     package init(
         region: String = "us-east-1", credentials: S3CredentialStore, hostID: String = "rustfs-metadata",

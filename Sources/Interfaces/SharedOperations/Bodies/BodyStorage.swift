@@ -109,7 +109,7 @@ extension ObjectOperations {
         _ bytes: ByteBuffer, to writer: any ObjectBodyWriter, _ hasher: ContentHasher, _ request: ClientRequest,
         on eventLoop: any EventLoop
     ) async throws(S3Error) -> ContentHasher {
-        try await inTurn(of: request.identity) { () async throws(S3Error) -> ContentHasher in
+        try await inTurn(of: request.identity, bucket: request.bucket) { () async throws(S3Error) -> ContentHasher in
             let next = try await hashing(bytes, with: hasher, on: eventLoop)
             try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
             return next
@@ -160,17 +160,19 @@ extension ObjectOperations {
         _ body: NewBody, _ request: ClientRequest, cipher: ObjectCipher?, part: UInt16,
         _ write: (any ObjectBodyWriter) async throws(S3Error) -> Void
     ) async throws(S3Error) -> BodyReceipt {
-        let line = line(of: request.identity)
+        let line = line(of: request.identity, bucket: request.bucket)
         if await line?.openBody() == false { throw .beyondShare }
         defer { line?.closeBody() }
-        var writer = try await inTurn(of: request.identity) { () async throws(S3Error) -> any ObjectBodyWriter in
+        var writer = try await inTurn(of: request.identity, bucket: request.bucket) {
+            () async throws(S3Error) -> any ObjectBodyWriter in
             try await request.answering { () async throws(EngineError) in try await engine.makeBodyWriter(for: body) }
         }
         if let cipher { writer = EncryptingWriter(writer, cipher, part: part) }
         do throws(S3Error) {
             try await write(writer)
             try await access.credentials.requireValid(request.identity)
-            return try await inTurn(of: request.identity) { [writer] () async throws(S3Error) -> BodyReceipt in
+            return try await inTurn(of: request.identity, bucket: request.bucket) {
+                [writer] () async throws(S3Error) -> BodyReceipt in
                 try await request.answering { () async throws(EngineError) in try await writer.finish() }
             }
         } catch {

@@ -20,7 +20,7 @@ struct GateDrill {
     private var gate: FairGate<Int>
     private var callers: [Caller] = []
     /// By the time at which they end.
-    private var running: [UInt64: [(caller: Int, ticket: GateTicket)]] = [:]
+    private var running: [UInt64: [(caller: Int, ticket: QueueTicket)]] = [:]
     private var now: UInt64 = 0
     private var limit = 0
     private var refusedCount = 0
@@ -69,7 +69,7 @@ struct GateDrill {
         try takeVerdicts()
     }
 
-    private mutating func start(_ caller: Int, _ ticket: GateTicket) {
+    private mutating func start(_ caller: Int, _ ticket: QueueTicket) {
         callers[caller].runningCount += 1
         let load = callers.reduce(0) { $0 + $1.runningCount * $1.cost }
         let end = now + UInt64(random.next(in: 1...3) + load / 3)
