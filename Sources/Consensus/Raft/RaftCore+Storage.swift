@@ -2,8 +2,8 @@
 struct PendingWrites: Sendable {
     struct Write: Sendable {
         let token: UInt64
-        /// Up to here the log of now will be durable with it; later writes that replace entries lower it, since what lies on the
-        /// disk then is not what the log says.
+        /// The last index that this write makes durable. A later write that replaces entries lowers it, because this write's
+        /// copies of them are then outdated.
         var durable: LogIndex
         let snapshot: SnapshotMark?
         /// What may be said when it is durable.

@@ -37,10 +37,10 @@ public struct ReplicatedMetadataEngine: MetadataEngine {
         let configured = try configuration.checkedCluster()
         do {
             let lock = try await NIOThreadPool.singleton.runIfActive { try EngineOpening.lock(configuration) }
-            let cluster = try await Admission(configuration).admit(configured)
+            let cluster = try await ClusterJoiner(configuration).admit(configured)
             let engine = try await EngineOpening.replicated(configuration, cluster)
             core = EngineCore(engine, configuration, lock) {
-                await Admission(configuration).leaveIfReader(engine)
+                await ClusterJoiner(configuration).leaveIfReader(engine)
                 await engine.close()
             }
             replicated = engine

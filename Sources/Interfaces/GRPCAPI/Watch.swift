@@ -43,7 +43,7 @@ extension MetadataService {
         // The last message may have ended within a transaction, so the next must not wait for a change or for the interval.
         var owesMessage = false
         var pace = WatchPace()
-        var turn = message.withBodies ? nil : Turn(prefix: message.contenderPrefix)
+        var pacing = message.withBodies ? nil : ContenderPacing(prefix: message.contenderPrefix)
         var unsent = ByteBuffer()
         let publication = coordinator.engine.publication
         var countedByteCount = 0
@@ -74,7 +74,7 @@ extension MetadataService {
             let count =
                 message.withBodies
                 ? try await watcher.tellWithBodies(stretches, after: changes.after, to: writer)
-                : try await watcher.tell(stretches, after: changes.after, to: writer, &unsent, &turn)
+                : try await watcher.tell(stretches, after: changes.after, to: writer, &unsent, &pacing)
             pace.found(count)
             let last = stretches[stretches.count - 1].withoutChanges
             if count > 0, stretches.contains(where: { !$0.end.endsEntry }) { owesMessage = true }
@@ -82,7 +82,9 @@ extension MetadataService {
             let end = max(last.end, changes.after ?? last.end)
             if unsent.readableBytes > 0 {
                 let isEnding = missing != nil || ending != nil
-                if turn?.takeUrgency() ?? true || isEnding || written?.millisecondsAgo ?? .max >= Turn.delayMilliseconds {
+                if pacing?.takeUrgency() ?? true || isEnding
+                    || written?.millisecondsAgo ?? .max >= ContenderPacing.delayMilliseconds
+                {
                     try await writer.write(try last.finish(&unsent, at: end))
                     (written, owesMessage) = (.now, !end.endsEntry)
                 }
@@ -101,7 +103,7 @@ extension MetadataService {
             if let missing { throw GRPCStatus(missing) }
             if watcher.missingBucket != nil { continue }
             var patience = min(interval - min(written?.millisecondsAgo ?? 0, interval), Watcher<Engine>.decisionMilliseconds)
-            if unsent.readableBytes > 0 { patience = Turn.delayMilliseconds }
+            if unsent.readableBytes > 0 { patience = ContenderPacing.delayMilliseconds }
             await publication.wait(beyond: last.end.index, pace: pace, until: .now + .milliseconds(patience))
         }
     }
@@ -275,13 +277,13 @@ private struct Watcher<Engine: ObjectEngine>: Sendable {
     /// - Returns: their number.
     func tell(
         _ stretches: [EncodedChanges], after position: CommitPosition?, to writer: GRPCResponseWriter<RPCWatchResponse>,
-        _ message: inout ByteBuffer, _ turn: inout Turn?
+        _ message: inout ByteBuffer, _ pacing: inout ContenderPacing?
     ) async throws(GRPCStatus) -> Int {
         var count = 0
         for stretch in stretches {
             count += try stretch.append(to: &message, after: position) { record throws(GRPCStatus) in
                 let sight = try sight(of: record)
-                if sight != .nothing { turn?.note(record) }
+                if sight != .nothing { pacing?.note(record) }
                 return sight
             }
             if message.readableBytes > MetadataService<Engine>.fullMessageByteCount {

@@ -19,7 +19,7 @@ extension EngineOpening {
     ) async throws -> ReplicatedEngine? {
         let admitted: ClusterConfiguration
         do {
-            admitted = try await cancelWhenGracefulShutdown { try await Admission(configuration).admit(cluster) }
+            admitted = try await cancelWhenGracefulShutdown { try await ClusterJoiner(configuration).admit(cluster) }
         } catch is CancellationError { return nil }
         return try await replicated(configuration, admitted)
     }

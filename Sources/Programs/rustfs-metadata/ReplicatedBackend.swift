@@ -14,7 +14,7 @@ extension ReplicatedEngine: ServedEngine {
     func fault() async -> EngineStop? {
         guard let reason = await node.reasonOfStop() else { return nil }
         // A reader that was reaped joins again when it restarts.
-        let remedy = reason == .removed && Admission.isReader(self) ? StopRemedy.reopening : StopRemedy(reason)
+        let remedy = reason == .removed && ClusterJoiner.isReader(self) ? StopRemedy.reopening : StopRemedy(reason)
         return EngineStop(reason: "the replica has stopped: \(reason)", remedy: remedy)
     }
 

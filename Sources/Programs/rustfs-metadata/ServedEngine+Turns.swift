@@ -15,7 +15,7 @@ extension ServedEngine {
         guard aliases.count > 1 else { return nil }
         // Three quarters of the bodies that a peer receives from one node at a time.
         let bodyCountMax = leaderLink == nil ? Int.max : 768
-        let (reading, bodies) = (readThreads, outside.local)
+        let (reading, bodies) = (readThreads, outside.ownFiles)
         let turns = AccountTurns(gate, settings, aliases: aliases, coreCount: System.coreCount, bodyCountMax: bodyCountMax) {
             // The pools stop before the event loops, which then take no more work.
             for pool in [hashing, reading] where await pool.runBlocking({ true }) == nil { return }

@@ -112,7 +112,7 @@ private struct Node: Service {
         server.metrics.registerReplication(engine)
         try await run(
             engine, masterSecrets: secrets, on: loops, startPeers: { try await engine.start() },
-            leave: { if !recovery.isRestarting { await Admission(engineConfiguration).leaveIfReader(engine) } })
+            leave: { if !recovery.isRestarting { await ClusterJoiner(engineConfiguration).leaveIfReader(engine) } })
     }
 
     /// - Parameters:

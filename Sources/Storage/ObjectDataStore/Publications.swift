@@ -18,11 +18,11 @@ struct BodyTurns: Sendable {
     /// Bodies whose turns exclude each other by accident are one in so many; those of one directory, which have numbers in a row, none.
     private static let turnCount: UInt64 = 64
 
-    private final class Turn: Sendable {
+    private final class Lock: Sendable {
         let lock = Mutex<Void>(())
     }
 
-    private let turns = (0..<turnCount).map { _ in Turn() }
+    private let turns = (0..<turnCount).map { _ in Lock() }
 
     /// Runs `work` when no other caller does for this body. Blocks.
     func withTurn<Failure>(of id: BodyID, _ work: () throws(Failure) -> Void) throws(Failure) {

@@ -57,7 +57,7 @@ extension BucketRules {
 }
 
 /// What is decided about a request.
-enum Admission: Sendable {
+enum BucketVerdict: Sendable {
     case refused
     case admitted
     /// The object that it names has the last word, and is not known yet. Or the tags for a bucket have, and its document is
@@ -77,17 +77,17 @@ extension BucketRules {
     ///   - bucket: its name; `*`: all of the caller's.
     ///   - owner: of the bucket.
     ///   - object: nil: it is not known yet.
-    func decide(_ request: ClientRequest, to bucket: String, of owner: Owner, object: FoundObject? = nil) -> Admission {
+    func decide(_ request: ClientRequest, to bucket: String, of owner: Owner, object: FoundObject? = nil) -> BucketVerdict {
         if admitsAsOwner(request.identity, of: owner) { return .admitted }
-        var admission = Admission.admitted
+        var verdict = BucketVerdict.admitted
         for needed in request.neededActions {
             switch decide(request, needed, key: request.key, in: bucket, of: owner, object: object) {
             case .refused: return .refused
-            case .dependsOnObject: admission = .dependsOnObject
+            case .dependsOnObject: verdict = .dependsOnObject
             case .admitted: break
             }
         }
-        return admission
+        return verdict
     }
 
     /// Documents such as lifecycle rules say nothing about access, and should not slow the owner down.
@@ -109,7 +109,7 @@ extension BucketRules {
 
     func decide(
         _ request: ClientRequest, _ needed: NeededAction, key: [UInt8], in bucket: String, of owner: Owner, object: FoundObject?
-    ) -> Admission {
+    ) -> BucketVerdict {
         guard let outcome = outcome(request, needed, key: key, in: bucket, of: owner, object: object) else {
             return .dependsOnObject
         }

@@ -3,7 +3,7 @@ import MetadataState
 
 /// How a local engine is doing, for operators.
 package struct LocalEngineStatus: Sendable, Equatable {
-    /// The engine is closed; everything else is as of nothing then.
+    /// The engine is closed. The other fields are then empty.
     package var isClosed: Bool
     /// The last operation that reads see.
     package var appliedIndex: UInt64

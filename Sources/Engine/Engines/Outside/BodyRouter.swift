@@ -11,8 +11,7 @@ import Synchronization
 /// It only reads the published state. Whatever needs the log, such as a reservation, is a method of the engine.
 package final class BodyRouter: Sendable {
     package let settings: OutsideSettings
-    /// The engine's own files.
-    package let local: any BodyStore
+    package let ownFiles: any BodyStore
     let failedReads = FailedReads()
     let publication: EnginePublication
     private let threads: NIOThreadPool
@@ -29,7 +28,7 @@ package final class BodyRouter: Sendable {
         reservedByteCount: UInt64, fileSystem: any FileSystem, workers: WorkerRunner, logger: Logger
     ) {
         self.workers = workers
-        (self.settings, self.local, self.publication, self.threads) = (settings, local, publication, threads)
+        (self.settings, self.ownFiles, self.publication, self.threads) = (settings, local, publication, threads)
         stores = settings.stores.map {
             WatchedStore($0, uploadByteCount: settings.memoryByteCount / settings.stores.count, logger: logger)
         }
@@ -138,8 +137,8 @@ package final class BodyRouter: Sendable {
     // MARK: Reading
 
     func makeReader(for purpose: BodyReadPurpose, catchUp: @escaping PlacedReader.CatchUp) -> any StoredBodyReader {
-        var files = local.makeReader(for: purpose)
-        if purpose == .request, !local.keepsFiles {
+        var files = ownFiles.makeReader(for: purpose)
+        if purpose == .request, !ownFiles.keepsFiles {
             startCache()
             files = CachingReader(files, cache: cache, memory: peerReads)
         }

@@ -46,7 +46,7 @@ extension OutsideMover {
         }
         for move in overtaken ?? [] {
             failures[move.body.id] = nil
-            if move.target == .local { engine.outside.local.abandonReturn(of: [move.body.id]) }
+            if move.target == .local { engine.outside.ownFiles.abandonReturn(of: [move.body.id]) }
         }
         return failures
     }
@@ -65,7 +65,7 @@ extension OutsideMover {
             writer = made
             reserved = made.copy
         } else {
-            writer = try await outside.local.makeWriter(returning: body.id)
+            writer = try await outside.ownFiles.makeWriter(returning: body.id)
         }
         do throws(EngineError) {
             var offset: UInt64 = 0
@@ -169,7 +169,7 @@ extension OutsideMover {
             newest = max(newest, index)
         }
         if due.isEmpty { return [] }
-        let answers = await engine.outside.local.findKeepers(of: due.map(\.move.body.id), asOf: newest)
+        let answers = await engine.outside.ownFiles.findKeepers(of: due.map(\.move.body.id), asOf: newest)
         var advanced: [MoveAttempt] = []
         for (var attempt, holders) in zip(due, answers) {
             guard let holders else {

@@ -37,7 +37,7 @@ extension CoordinatedEngine {
     /// Whether this node does the work that one node does for all: it is the leader, or a single node.
     package var isInCharge: Bool { workers.isInCharge() }
     /// The engine's own files. `makeBodyWriter` and `makeBodyReader` also reach outside stores.
-    package var bodies: any BodyStore { outside.local }
+    package var bodies: any BodyStore { outside.ownFiles }
 
     @inline(__always)
     package func submit(

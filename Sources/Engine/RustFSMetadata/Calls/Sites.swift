@@ -108,7 +108,7 @@ extension ReplicatedMetadataEngine {
     /// survivor during a promotion, and to a reader that the autopilot has removed.
     public func needsReopening() async -> Bool {
         let reason = await replicated.node.reasonOfStop()
-        return reason == .reopening || reason == .removed && Admission.isReader(replicated)
+        return reason == .reopening || reason == .removed && ClusterJoiner.isReader(replicated)
     }
 
     /// Makes a closed node of a superseded cluster a standby of the promoted one. It deletes nothing, and is safe to repeat.

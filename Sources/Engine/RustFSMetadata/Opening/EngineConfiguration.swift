@@ -171,7 +171,7 @@ public struct ClusterConfiguration: Sendable {
 
     /// Of a node that joins by token; nil: the one that it has joined with.
     package var advertisedAddress: String?
-    /// Set by `Admission`.
+    /// Set by `ClusterJoiner`.
     var admission: JoinRecord?
 
     /// The settings of a node that gets its id and its peers from the cluster. It never bootstraps a cluster of its own.

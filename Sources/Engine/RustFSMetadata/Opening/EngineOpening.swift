@@ -26,7 +26,7 @@ package enum EngineOpening {
         try fileSystem.makeDirectories(configuration.directory)
         let lock = try DataDirectoryLock(directory: configuration.directory, fileSystem: fileSystem)
         try BackupRestore.refuseInterrupted(configuration.directory, fileSystem: fileSystem)
-        if configuration.cluster != nil { try Admission(configuration).finishClearing() }
+        if configuration.cluster != nil { try ClusterJoiner(configuration).finishClearing() }
         if wasUsed { try directories.check() }
         return lock
     }
@@ -69,7 +69,9 @@ package enum EngineOpening {
         }
         guard cluster.admission?.stage == .admitted else { return opened }
         do {
-            try await NIOThreadPool.singleton.runIfActive { try Admission(configuration).advance(from: .admitted, to: .opened) }
+            try await NIOThreadPool.singleton.runIfActive {
+                try ClusterJoiner(configuration).advance(from: .admitted, to: .opened)
+            }
         } catch {
             await opened.close()
             throw error

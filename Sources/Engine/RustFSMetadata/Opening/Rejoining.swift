@@ -50,7 +50,7 @@ package struct Rejoining: Sendable {
             var stored = record
             // The configuration may still name the token with which the node joined the old cluster.
             if let token = try? cluster.invitation?.secret() { stored.tokenClusterID = token.cluster.rawValue }
-            try Admission(configuration).store(stored)
+            try ClusterJoiner(configuration).store(stored)
             done.setAside = try former.follow(succession, knowing: rejoiner.fence(joining: target))
             return done
         }
@@ -66,7 +66,7 @@ package struct Rejoining: Sendable {
             throw RaftNodeError.promotion("the configuration is not that of a cluster node: pass the node's own with --config")
         }
         let lock = try EngineOpening.lock(configuration)
-        var cluster = try Admission(configuration).resolved(configured)
+        var cluster = try ClusterJoiner(configuration).resolved(configured)
         guard cluster.admission?.isReader != true else {
             throw RaftNodeError.promotion(
                 "a reader does not rejoin: empty its directory, and let it join through a node of the new cluster")

@@ -8,7 +8,7 @@ package import Replication
 /// Takes a data directory into a cluster by token, and a reader's out of it again. docs/formats/join.md has the steps.
 ///
 /// The caller holds the directory's lock. Calls that are not async block.
-package struct Admission: Sendable {
+package struct ClusterJoiner: Sendable {
     /// Long enough for an election, and short enough not to hold up the shutdown of a whole cluster.
     private static let leavingDurationMax = Duration.seconds(3)
     private static let retryDelayMax = Duration.seconds(2)
