@@ -39,7 +39,7 @@ let package = Package(
         module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
         module("Sources/Base/ServerSettings", ["Addresses", "SavedFiles", "TextFormats", "Yams"]),
         module("Sources/Base/TLSCertificates", ["SavedFiles", "TextFormats", "Logging", "NIOSSL"]),
-        module("Sources/Base/Telemetry", ["CoreMetrics", "Logging"]),
+        module("Sources/Base/Telemetry", ["TextFormats", "CoreMetrics", "Logging"]),
         module("Sources/Base/TextFormats"),
         module(
             "Sources/Base/WebRequests",
@@ -76,7 +76,7 @@ let package = Package(
             "Sources/Engine/Backup",
             [
                 "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState",
-                "ObjectDataStore", "Logging", "NIOCore", "NIOPosix",
+                "ObjectDataStore", "TextFormats", "Logging", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/BodyReplication",
@@ -207,7 +207,7 @@ let package = Package(
             "Sources/Programs/SnapshotLocations",
             [
                 "Addresses", "Backup", "Engines", "FileAccess", "KeyManagement", "KeyValueStore", "MetadataState", "S3Requests",
-                "ServerSettings", "Telemetry", "ArgumentParser", "Crypto", "NIOCore",
+                "ServerSettings", "Telemetry", "TextFormats", "ArgumentParser", "Crypto", "NIOCore",
             ]),
         program(
             "Sources/Programs/rustfs-admin",

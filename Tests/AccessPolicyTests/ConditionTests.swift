@@ -111,7 +111,7 @@ struct ConditionTests {
             (ContextValue.number(-5), "-5"), (.flag(true), "true"), (.time(secondsSince1970: 0), "1970-01-01T00:00:00Z"),
             (.time(secondsSince1970: 951_868_799), "2000-02-29T23:59:59Z"),
             (.time(secondsSince1970: .max), "9999-12-31T23:59:59Z"),
-            (.time(secondsSince1970: .min), "0001-01-01T00:00:00Z"), (.time(secondsSince1970: -1), "1969-12-31T23:59:59Z"),
+            (.time(secondsSince1970: .min), "1970-01-01T00:00:00Z"), (.time(secondsSince1970: -1), "1970-01-01T00:00:00Z"),
         ] {
             #expect(try Fixtures.holds("'StringEquals':{'aws:UserAgent':'\(text)'}", [Self.agent: value]), "\(text)")
         }

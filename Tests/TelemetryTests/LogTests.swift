@@ -62,11 +62,11 @@ struct LogTests {
     }
 
     @Test(
-        "Times are UTC with milliseconds, also before 1970 and on leap days",
+        "Times are UTC with milliseconds, also on leap days, and never before 1970",
         arguments: [
             (0, "1970-01-01T00:00:00.000Z"), (951_782_400_000, "2000-02-29T00:00:00.000Z"),
             (4_107_542_399_999, "2100-02-28T23:59:59.999Z"),
-            (4_107_542_400_000, "2100-03-01T00:00:00.000Z"), (-1, "1969-12-31T23:59:59.999Z"),
+            (4_107_542_400_000, "2100-03-01T00:00:00.000Z"), (-1, "1970-01-01T00:00:00.000Z"),
             (1_735_689_599_007, "2024-12-31T23:59:59.007Z"),
         ])
     func times(milliseconds: Int64, expected: String) throws {

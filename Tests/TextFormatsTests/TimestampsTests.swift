@@ -22,6 +22,7 @@ struct TimestampsTests {
     func writtenDates() {
         #expect(HTTPDate.text(milliseconds: 784_111_777_999) == "Sun, 06 Nov 1994 08:49:37 GMT")
         #expect(ISODate.text(milliseconds: 1_795_499_050_000) == "2026-11-24T05:44:10.000Z")
+        #expect(ISODate.text(seconds: 1_795_499_050) == "2026-11-24T05:44:10Z")
         #expect(HTTPDate.text(milliseconds: .max) == "Fri, 31 Dec 9999 23:59:59 GMT")
         // Every day of two leap cycles, at a moment of its own.
         for day in 0..<3000 as Range<UInt64> {

@@ -122,7 +122,7 @@ extension ContextValue {
         case .list(let texts): texts.first ?? ""
         case .number(let number): "\(number)"
         case .flag(let flag): flag ? "true" : "false"
-        case .time(let seconds): Timestamp.text(seconds)
+        case .time(let seconds): ISODate.text(seconds: Int64(seconds))
         }
     }
 

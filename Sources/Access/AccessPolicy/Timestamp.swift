@@ -72,22 +72,4 @@ package enum Timestamp {
         let past = year + 400
         return past * 365 + past / 4 - past / 100 + past / 400 + (153 * month + 2) / 5 + day - 1 - 719_468 - 146_097
     }
-
-    /// In seconds and UTC, as AWS shows `aws:CurrentTime`. Years have four digits, so what lies outside becomes the first or
-    /// last of them.
-    static func text(_ seconds: Int) -> String {
-        let sinceYearZero = min(max(seconds, -62_135_596_800), 253_402_300_799) + 719_468 * 86_400
-        let (day, time) = sinceYearZero.quotientAndRemainder(dividingBy: 86_400)
-        let (era, dayOfEra) = day.quotientAndRemainder(dividingBy: 146_097)
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let month = (5 * dayOfYear + 2) / 153
-        let year = era * 400 + yearOfEra + (month < 10 ? 0 : 1)
-        func padded(_ number: Int, _ digits: Int = 2) -> String {
-            String(repeating: "0", count: digits - "\(number)".count) + "\(number)"
-        }
-        return
-            "\(padded(year, 4))-\(padded(month < 10 ? month + 3 : month - 9))-\(padded(dayOfYear - (153 * month + 2) / 5 + 1))"
-            + "T\(padded(time / 3600)):\(padded(time / 60 % 60)):\(padded(time % 60))Z"
-    }
 }

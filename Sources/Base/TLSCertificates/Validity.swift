@@ -28,5 +28,6 @@ package struct Validity: Sendable, Equatable {
         return end - now < min(Self.noticeSeconds, (end - start) / 4) ? .expiring : .valid
     }
 
+    /// A certificate may name a time before 1970, which `ISODate` cannot write.
     private static func text(_ time: Int) -> String { Date(timeIntervalSince1970: Double(time)).formatted(.iso8601) }
 }

@@ -1,5 +1,6 @@
 import Glibc
 package import Logging
+import TextFormats
 
 /// The log of the server: one line a message, to standard error.
 package struct LineLogHandler: LogHandler {
@@ -38,7 +39,7 @@ package struct LineLogHandler: LogHandler {
 
     package func log(event: LogEvent) {
         var line = LogLine(format: format)
-        line.add("time", LogTimestamp.format(millisecondsSince1970: now()))
+        line.add("time", ISODate.text(milliseconds: UInt64(clamping: now())))
         line.add("level", event.level.rawValue)
         line.add("logger", label)
         line.add("message", event.message.description)

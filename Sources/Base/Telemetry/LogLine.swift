@@ -1,5 +1,3 @@
-import Glibc
-
 /// How one message becomes one line.
 package enum LogLineFormat: Sendable {
     /// `time=… level=… logger=… message="…" key=value …`
@@ -81,22 +79,5 @@ struct LogLine {
             }
         }
         bytes.append(UInt8(ascii: "\""))
-    }
-}
-
-/// The time of a log line: RFC 3339, UTC, milliseconds.
-enum LogTimestamp {
-    static func format(millisecondsSince1970: Int64) -> String {
-        let milliseconds = (millisecondsSince1970 % 1000 + 1000) % 1000
-        var seconds = Int((millisecondsSince1970 - milliseconds) / 1000)
-        var date = unsafe tm()
-        unsafe gmtime_r(&seconds, &date)
-        // 19 digits and signs, and a zero.
-        let text = unsafe String(unsafeUninitializedCapacity: 20) { text in
-            unsafe text.withMemoryRebound(to: CChar.self) { text in
-                unsafe strftime(text.baseAddress, 20, "%Y-%m-%dT%H:%M:%S", &date)
-            }
-        }
-        return "\(text).\(String(1000 + milliseconds).dropFirst())Z"
     }
 }

@@ -49,11 +49,7 @@ package struct S3Timestamp: Sendable, Hashable, Comparable {
     }
 
     /// `2013-05-24T00:00:00Z`
-    package var iso8601: String {
-        let time = civil
-        let date = "\(four(time.year))-\(two(time.month))-\(two(time.day))"
-        return "\(date)T\(two(time.hour)):\(two(time.minute)):\(two(time.second))Z"
-    }
+    package var iso8601: String { ISODate.text(seconds: seconds) }
 
     /// `Fri, 24 May 2013 00:00:00 GMT`
     package var httpDate: String { HTTPDate.text(milliseconds: UInt64(max(0, seconds)) * 1000) }

@@ -126,6 +126,15 @@ package enum ISODate {
         String(asciiByteCountMax: byteCount) { write(milliseconds: milliseconds, to: &$0) }
     }
 
+    /// Without the fraction, `2026-11-24T05:44:10Z`. A time outside the years 1970 to 9999 becomes their first or last second.
+    package static func text(seconds: Int64) -> String {
+        String(asciiByteCountMax: byteCount) { text in
+            write(milliseconds: UInt64(min(max(0, seconds), .max / 1000)) * 1000, to: &text)
+            text.removeLast(5)
+            text.append("Z")
+        }
+    }
+
     /// Writes the 24 bytes of the text form.
     package static func write(milliseconds: UInt64, to text: inout OutputSpan<UInt8>) {
         let time = CivilTime(milliseconds: milliseconds)

@@ -3,6 +3,7 @@ package import FileAccess
 import Foundation
 package import KeyValueStore
 package import MetadataState
+import TextFormats
 
 /// What people and programs are told of a backup file: the one answer of every command that looks at one.
 ///
@@ -162,7 +163,7 @@ package struct BackupReport: Encodable, Hashable, Sendable {
     }
 
     static func date(_ milliseconds: UInt64) -> String {
-        Date(timeIntervalSince1970: Double(milliseconds) / 1000).formatted(.iso8601)
+        ISODate.text(seconds: Int64(milliseconds / 1000))
     }
 
     /// For people: a name and what it is on each line.

@@ -1,4 +1,6 @@
+import Engines
 import FoundationEssentials
+import TextFormats
 
 extension BackupRequest {
     /// A file on the node's own disk. It leaves more than 2.5 times the reserve free, below which the audit log pauses.
@@ -10,7 +12,7 @@ extension BackupRequest {
 
     /// An absolute path in the directory, named by the time.
     private static func newPath(in directory: String) -> String {
-        let time: String = Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(Date())
+        let time = ISODate.text(milliseconds: LocalEngineConfiguration.systemClock())
         let stamp: String = time.filter { $0 != "-" && $0 != ":" }
         return URL(fileURLWithPath: "\(directory)/snapshot-\(stamp)\(BackupFormat.nameSuffix)").standardizedFileURL.path
     }

@@ -4,6 +4,7 @@ import KeyValueStore
 import Logging
 import Maintenance
 import MetadataState
+import TextFormats
 
 /// Keeps collectors from deleting the outside bodies of a saved state while a snapshot file needs them.
 ///
@@ -45,8 +46,7 @@ struct StateClaim: Sendable {
 
     /// The date is only for operators. The random part makes the name unique.
     private static func makeName(_ created: UInt64) -> String {
-        let text: String = Date(timeIntervalSince1970: Double(created) / 1000).formatted(.iso8601)
-        let date: String = text.filter { $0.isLetter || $0.isNumber }
+        let date = S3Timestamp(milliseconds: created).basicISO8601
         return "\(BackupFormat.claimPrefix)\(date)-\(OutsideID.random().description.prefix(12))"
     }
 

@@ -6,6 +6,7 @@ import IAM
 package import MetadataState
 import NIOHTTP1
 package import ServerSettings
+import TextFormats
 
 /// Performs the IAM actions that administrators and the provisioner ask for.
 package struct AccessRequests<Engine: ObjectEngine>: AccessAdministration {
@@ -87,7 +88,7 @@ extension AccessValue {
             case .text(let text): .text(text)
             case .number(let number): .number(number)
             case .flag(let flag): .flag(flag)
-            case .time(let seconds): .text(Date(timeIntervalSince1970: Double(seconds)).ISO8601Format())
+            case .time(let seconds): .text(ISODate.text(seconds: Int64(clamping: seconds)))
             case .list(let items): .list(items.map(AccessValue.init))
             case .fields(let fields), .map(let fields):
                 .fields(Dictionary(fields.map { ($0.name, AccessValue($0.value)) }, uniquingKeysWith: { first, _ in first }))

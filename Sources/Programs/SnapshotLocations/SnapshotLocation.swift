@@ -1,5 +1,6 @@
 import FileAccess
 import Foundation
+import TextFormats
 
 /// Where a command reads or writes a snapshot.
 package enum SnapshotLocation: Sendable, Equatable, CustomStringConvertible {
@@ -31,8 +32,7 @@ package enum SnapshotLocation: Sendable, Equatable, CustomStringConvertible {
 
     /// A directory or a prefix gets a file name that sorts by time. Other locations stay as they are.
     package func naming(atSeconds seconds: Double, isDifferential: Bool) -> SnapshotLocation {
-        let time: String = Date(timeIntervalSince1970: seconds).formatted(.iso8601)
-        let stamp: String = time.filter { $0.isLetter || $0.isNumber }
+        let stamp = S3Timestamp(seconds: Int64(seconds)).basicISO8601
         let name = "rustfs-\(stamp)\(isDifferential ? ".diff" : "").snap"
         switch self {
         case .file(let path) where path.hasSuffix("/"): return .file(path + name)

@@ -2,6 +2,7 @@ import AccessPolicy
 import AdminDocuments
 import Foundation
 import NIOHTTP1
+import TextFormats
 
 /// Has actions of IAM's API performed by a node.
 struct AccessClient: AccessCaller {
@@ -80,7 +81,7 @@ extension AccessClient {
     /// - Returns: the time before which they were begun.
     func endSessions(of identity: IAMIdentity) async throws(AdminFailure) -> String {
         // Sessions begin at whole seconds, and one of this second must end, too.
-        let time = Date(timeIntervalSinceNow: 1).ISO8601Format()
+        let time = ISODate.text(secondsFromNow: 1)
         let ending = RevokingPolicy(endingSessionsBefore: time)
         let parameters = identity.with(["PolicyName": ending.name, "PolicyDocument": ending.text])
         try await call("Put\(identity.kind.rawValue)Policy", parameters)

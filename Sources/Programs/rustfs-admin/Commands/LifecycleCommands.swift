@@ -2,6 +2,7 @@ import AdminDocuments
 import ArgumentParser
 import Foundation
 import NIOHTTP1
+import TextFormats
 
 struct LifecycleCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -59,7 +60,7 @@ struct LifecycleCommands: ParsableCommand {
             Console.warn(
                 """
                 The server's time:             \(status.clock.time)
-                This machine's time:           \(Date().ISO8601Format())
+                This machine's time:           \(ISODate.text(secondsFromNow: 0))
                 Expiry and retentions follow:  \(Amount.orUnknown(status.clock.trusted))
                 """)
             try Console.confirm(

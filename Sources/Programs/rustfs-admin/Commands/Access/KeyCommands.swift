@@ -79,7 +79,7 @@ private enum Expiration {
         guard length >= 1000, length <= millisecondsMax else {
             throw ValidationError("Use a duration from 1s to \(DurationArgument.text(millisecondsMax)).")
         }
-        return Date(timeIntervalSinceNow: Double(length) / 1000).ISO8601Format()
+        return ISODate.text(secondsFromNow: Double(length) / 1000)
     }
 }
 
@@ -88,7 +88,7 @@ extension AccessValue {
     var keyStatus: String {
         let expiry = self["ExpirationDate"].text
         // Both are in UTC and whole seconds, so that the order of the texts is that of the times.
-        if !expiry.isEmpty, expiry <= Date().ISO8601Format() { return "expired" }
+        if !expiry.isEmpty, expiry <= ISODate.text(secondsFromNow: 0) { return "expired" }
         return self["Status"].text == "Active" ? "enabled" : "disabled"
     }
 }
