@@ -192,8 +192,12 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/snapshots:
     get:
-      summary: Get the progress of the most recent snapshot file
+      summary: Get the progress of a snapshot file or a download
+      description: |
+        A node keeps its last 16 exports until it restarts, or fewer if the earlier ones list more than 100,000 lost objects
+        together. For any other, the response is 404 with the code `NoSnapshot`.
       parameters:
+        - { name: export_id, in: query, description: The export's id. Defaults to the export that began last., schema: { type: string } }
         - { name: lost_from, in: query, description: Skip this many entries of the `lost` list., schema: { type: integer, minimum: 0, default: 0 } }
         - { $ref: "#/components/parameters/timeout" }
       responses:
@@ -220,6 +224,7 @@ paths:
         Needs the token or a client certificate even on a loopback address, and is not available through the console. The
         parameters are those of SnapshotFile. The response begins once the node has checked its records. After a later failure,
         the node closes the connection before Content-Length is reached, and GET /metadata/snapshots gives the reason.
+        The response header `Snapshot-Export-Id` has the `export_id` to ask for.
         An unreadable object or a refused claim fails the download, unless the request has `skip_lost=true` or the header
         `Snapshot-Incomplete: accept`. The response then marks such a file with `Snapshot-Incomplete: true`. If it breaks off
         and the reason says `repeatable`, repeat the request.
@@ -839,6 +844,7 @@ components:
       required: [path, with_data, state, bytes_done, bytes_total]
       additionalProperties: false
       properties:
+        export_id: { type: string, description: Identifies this export at its node from the start. Nodes of release 1.0.0 omit it. }
         path: { type: string }
         with_data: { type: boolean }
         state: { type: string, enum: [running, done, failed] }

@@ -20,6 +20,9 @@ final class FakeSnapshots: SnapshotAdministration {
         }
     }
 
+    /// Its only export has the id `e1`.
+    func detailedExport(_ id: String?, lostFrom start: Int) -> SnapshotExportDocument? { id ?? "e1" == "e1" ? export : nil }
+
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
         guard request.path?.hasPrefix("/") != false else { throw AdminError(.badRequest, "InvalidPath", "not absolute") }
         asked.withLock { $0.append(request) }
@@ -83,6 +86,15 @@ struct SnapshotOperationTests {
     func none() async {
         let answer = await OperationBench().ask(.GET, "/metadata/snapshots")
         #expect(answer.status == 404 && answer.code == "NoSnapshot")
+    }
+
+    @Test("An id that the node does not know is not answered with another export")
+    func byID() async {
+        let bench = OperationBench()
+        _ = await bench.ask(.POST, "/metadata/snapshots", body: Self.bodies[0].0)
+        #expect(await bench.ask(.GET, "/metadata/snapshots?export_id=e1").text.contains("one.snap"))
+        let answer = await bench.ask(.GET, "/metadata/snapshots?export_id=e2")
+        #expect(answer.status == 404 && answer.code == "NoSnapshot" && answer.text.contains("export_id"))
     }
 
     static let mistakes = [

@@ -39,6 +39,41 @@ struct ExporterTests {
         expectNothing(bed, "")
     }
 
+    @Test("An export keeps its result under its id after the next one")
+    func ids() async throws {
+        let bed = try BackupBed()
+        try await bed.withLocal("source") { engine in
+            try await engine.fill(bodyByteCount: 300)
+            let exporter = BackupExporter(engine.backupSource)
+            let first = try await exporter.start(BackupRequest(path: bed.path("first.snap"), withData: true))
+            let file = try await first.task.value.get()
+            _ = try await exporter.create(BackupRequest(path: bed.path("second.snap"), withData: false))
+            #expect(exporter.latest?.request.path == bed.path("second.snap") && exporter.latest?.exportID != first.id)
+            #expect(exporter.progress(of: "unknown") == nil)
+            guard case .done(file.end.id)? = exporter.progress(of: first.id)?.state else {
+                Issue.record("\(String(describing: exporter.progress(of: first.id)))")
+                return
+            }
+        }
+    }
+
+    @Test(
+        "Only the latest exports are kept, and fewer if they list many lost objects",
+        arguments: [(0, 16), (40_000, 3), (100_001, 1)])
+    func recent(lostCount: Int, keptCount: Int) throws {
+        let lost = LostObject(
+            bucket: "b", key: try ObjectKey(Array("k".utf8)), kind: .version(.null), size: 1, modifiedMilliseconds: 0)
+        var exports = RecentExports()
+        var ids: [String] = []
+        for _ in 0..<20 {
+            var progress = BackupProgress(BackupRequest(path: "/a.snap", withData: true), isStreamed: false)
+            progress.lost = Array(repeating: lost, count: lostCount)
+            exports.add(progress)
+            ids.append(progress.exportID)
+        }
+        #expect(ids.filter { exports[$0] != nil } == Array(ids.suffix(keptCount)))
+    }
+
     @Test("One is made at a time; an engine that closes leaves nothing of it")
     func busy() async throws {
         let bed = try BackupBed()
@@ -48,7 +83,7 @@ struct ExporterTests {
             let exporter = BackupExporter(engine.backupSource)
             var request = BackupRequest(path: path, withData: true)
             request.bytesPerSecond = 64 << 10
-            let task = try await exporter.start(request)
+            let task = try await exporter.start(request).task
             let busy = await failure { () throws(BackupError) in
                 _ = try await exporter.create(BackupRequest(path: bed.path("second.snap"), withData: false))
             }
@@ -56,12 +91,12 @@ struct ExporterTests {
                 Issue.record("\(String(describing: busy))")
                 return
             }
-            while (exporter.progress?.writtenByteCount ?? 0) == 0 { try await Task.sleep(for: .milliseconds(1)) }
-            let progress = try #require(exporter.progress)
+            while (exporter.latest?.writtenByteCount ?? 0) == 0 { try await Task.sleep(for: .milliseconds(1)) }
+            let progress = try #require(exporter.latest)
             #expect(progress.fileByteCount > 3 << 20 && progress.writtenByteCount < progress.fileByteCount)
             await exporter.close()
-            guard case .failure(.stopped) = await task.value, case .failed(.stopped)? = exporter.progress?.state else {
-                Issue.record("\(String(describing: exporter.progress))")
+            guard case .failure(.stopped) = await task.value, case .failed(.stopped)? = exporter.latest?.state else {
+                Issue.record("\(String(describing: exporter.latest))")
                 return
             }
             guard case .stopped? = await failure({ () throws(BackupError) in try await exporter.start(request) }) else {
@@ -130,7 +165,7 @@ struct ExporterTests {
                 var source = engine.backupSource
                 source.fileSystem = disk
                 let exporter = BackupExporter(source)
-                let task = try await exporter.start(BackupRequest(path: path, withData: true))
+                let task = try await exporter.start(BackupRequest(path: path, withData: true)).task
                 let result = await task.value
                 await exporter.close()
                 guard case .success = result else { return false }

@@ -14,7 +14,7 @@ struct LossTests {
         let exporter = BackupExporter(engine.backupSource)
         var request = BackupRequest(path: path, withData: true)
         request.skipsLost = true
-        let result = try await exporter.start(request).value
+        let result = try await exporter.start(request).task.value
         await exporter.close()
         return try result.get()
     }

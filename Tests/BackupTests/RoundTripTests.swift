@@ -153,16 +153,16 @@ struct RoundTripTests {
             let exporter = BackupExporter(engine.backupSource)
             var request = BackupRequest(path: path, withData: true)
             request.bytesPerSecond = 1 << 20
-            let task = try await exporter.start(request)
+            let task = try await exporter.start(request).task
             // The state is taken; its bodies are not written.
-            while exporter.progress?.index == nil { try await Task.sleep(for: .milliseconds(1)) }
+            while exporter.latest?.index == nil { try await Task.sleep(for: .milliseconds(1)) }
             for key in ["inline", "stored"] + (0..<4).map({ "more-\($0)" }) {
                 _ = try await engine.write(
                     DeleteObject(bucket: BackupBed.bucket, key: try ObjectKey(Array(key.utf8)), owner: BackupBed.owner))
             }
             let file = try await task.value.get()
-            guard case .done(let id)? = exporter.progress?.state else {
-                Issue.record("\(String(describing: exporter.progress))")
+            guard case .done(let id)? = exporter.latest?.state else {
+                Issue.record("\(String(describing: exporter.latest))")
                 return UInt64(0)
             }
             #expect(id == file.end.id)

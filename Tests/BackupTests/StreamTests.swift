@@ -39,7 +39,7 @@ struct StreamTests {
         let (bed, pipe) = (try BackupBed(), BackupPipe())
         let sent = try await bed.withLocal("source") { engine in
             try await engine.fill(bodyByteCount: 1_200_000)
-            return try await BackupExporter(engine.backupSource).start(request, sink: { pipe.write($0) }).value.get()
+            return try await BackupExporter(engine.backupSource).start(request, sink: { pipe.write($0) }).task.value.get()
         }
         #expect(try check([pipe.bytes]) == sent)
         try bed.write(pipe.bytes, to: bed.path("stored.snap"))
@@ -57,12 +57,12 @@ struct StreamTests {
             let exporter = BackupExporter(engine.backupSource)
             for pieceCount in 0... {
                 let (pipe, calls) = (BackupPipe(), BackupPipe())
-                let task = try await exporter.start(request) { bytes in
+                let export = try await exporter.start(request) { bytes in
                     if calls.bytes.count == pieceCount { throw BrokenPipe() }
                     calls.write([0])
                     pipe.write(bytes)
                 }
-                guard case .failure(let error) = await task.value else {
+                guard case .failure(let error) = await export.task.value else {
                     #expect(pieceCount > 5)
                     break
                 }

@@ -415,6 +415,8 @@ def test_the_command_writes_one_and_says_what_came_of_it(own_cluster):
     shown = rustfs_admin("metadata", "snapshot", "create", "--path", other, "--output", "json", node=node)
     assert shown.code == 0 and shown.document["state"] == "done" and shown.document["bytes_total"] == other.stat().st_size
     assert node.status()["snapshot_export"]["path"] == str(other)
+    assert rustfs_admin("metadata", "snapshot", "create", "--path", cluster.directory / "next.snap", node=node).code == 0
+    assert admin.ask(node, "GET", f"/metadata/snapshots?export_id={shown.document['export_id']}")[1] == shown.document
     for mistake, code in ((["--path", "relative.snap"], 64), (["--path", other, "--to", "-"], 64), (["--path", "/nowhere/x.snap", "--rate-mib", "0"], 64)):
         refused = rustfs_admin("metadata", "snapshot", "create", *mistake, node=node)
         assert refused.code == code and refused.err, refused

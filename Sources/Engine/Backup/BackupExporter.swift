@@ -28,8 +28,14 @@ package final class BackupExporter: Sendable {
 
     package typealias Recorder = @Sendable (BackupFile) async throws -> Void
 
+    /// An export that has begun.
+    package struct Export: Sendable {
+        package let id: String
+        package let task: Task<Result<BackupFile, BackupError>, Never>
+    }
+
     private struct State {
-        var progress: BackupProgress?
+        var exports = RecentExports()
         var task: Task<Result<BackupFile, BackupError>, Never>?
         var isClosed = false
         /// The last backup has met a body that cannot be read.
@@ -57,25 +63,28 @@ package final class BackupExporter: Sendable {
     }
 
     /// Of the export that began last; nil: none has.
-    package var progress: BackupProgress? { state.withLock { $0.progress } }
+    package var latest: BackupProgress? { state.withLock { $0.exports.latest } }
+
+    /// Nil if no export has this id, or if it is too old to be kept (`RecentExports`).
+    package func progress(of id: String) -> BackupProgress? { state.withLock { $0.exports[id] } }
 
     /// The last log entry in the newest backup that lacked unreadable objects or was refused its claim.
     package var incompleteIndex: UInt64? { state.withLock { $0.incompleteIndex } }
 
     /// Makes a backup, and returns when it is durable under its name.
     package func create(_ request: BackupRequest) async throws(BackupError) -> BackupFile {
-        try await start(request).value.get()
+        try await start(request).task.value.get()
     }
 
     /// Begins to make a backup, if the path will do.
     ///
     /// - Parameter sink: takes the backup in place of a file.
-    /// - Parameter record: is called with a complete backup before `progress` says so. Its failure is only logged.
+    /// - Parameter record: is called with a complete backup before its progress says so. Its failure is only logged.
     /// - Throws: `.badPath`, `.exists`, `.busy`, `.fileSystem`, `.stopped`.
     @discardableResult
     package func start(
         _ request: BackupRequest, sink: BackupSink? = nil, record: Recorder? = nil
-    ) async throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
+    ) async throws(BackupError) -> Export {
         let fileSystem = source.fileSystem
         let threads = NIOThreadPool(numberOfThreads: 1)
         threads.start()
@@ -108,18 +117,19 @@ package final class BackupExporter: Sendable {
 
     private func begin(
         _ request: BackupRequest, to destination: Destination, _ threads: NIOThreadPool, _ record: Recorder?
-    ) throws(BackupError) -> Task<Result<BackupFile, BackupError>, Never> {
+    ) throws(BackupError) -> Export {
         try state.withLock { state throws(BackupError) in
             if state.isClosed { throw .stopped }
-            if let progress = state.progress, case .running = progress.state { throw .busy(path: progress.request.path) }
-            state.progress = BackupProgress(request, isStreamed: destination.sink != nil)
+            if let latest = state.exports.latest, case .running = latest.state { throw .busy(path: latest.request.path) }
+            let progress = BackupProgress(request, isStreamed: destination.sink != nil)
+            state.exports.add(progress)
             let task = Task { [self] in
                 let result = await run(request, to: destination, threads, record)
                 try? await threads.shutdownGracefully()
                 return result
             }
             state.task = task
-            return task
+            return Export(id: progress.exportID, task: task)
         }
     }
 
@@ -180,7 +190,7 @@ package final class BackupExporter: Sendable {
             let file = try await export(request, surveying: surveys, to: destination, threads)
             state.withLock { state in
                 if request.withData { state.expectsLoss = !file.lost.isEmpty }
-                if state.progress?.isIncomplete == true { state.incompleteIndex = file.header.index }
+                if state.exports.latest?.isIncomplete == true { state.incompleteIndex = file.header.index }
             }
             return .success(file)
         } catch {
@@ -217,12 +227,7 @@ package final class BackupExporter: Sendable {
     }
 
     private func change(_ body: (inout BackupProgress) -> Void) {
-        state.withLock { state in
-            if var progress = state.progress {
-                body(&progress)
-                state.progress = progress
-            }
-        }
+        state.withLock { $0.exports.changeLatest(body) }
     }
 
     private func export(

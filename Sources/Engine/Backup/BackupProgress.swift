@@ -42,6 +42,8 @@ package struct BackupProgress: Sendable {
         case failed(BackupError)
     }
 
+    /// Names this export from its start. It is random, so that no export after a restart has it again.
+    package let exportID = String(UInt64.random(in: 1 << 63 ... .max), radix: 16)
     package var request: BackupRequest
     package let isStreamed: Bool
     package var state = State.running
@@ -65,7 +67,7 @@ package struct BackupProgress: Sendable {
     /// The file's claim on outside bodies, once the backup is done.
     package var claim: String?
 
-    init(_ request: BackupRequest, isStreamed: Bool) { (self.request, self.isStreamed) = (request, isStreamed) }
+    package init(_ request: BackupRequest, isStreamed: Bool) { (self.request, self.isStreamed) = (request, isStreamed) }
 }
 
 extension ByteRateLimiter {

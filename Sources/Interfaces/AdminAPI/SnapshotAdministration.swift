@@ -5,8 +5,9 @@ package protocol SnapshotAdministration: Sendable {
     /// How far the file is that was asked for last; nil: none was.
     var export: SnapshotExportDocument? { get }
 
-    /// What that file leaves out because bodies are lost: one page of the list, from that place on.
-    func lostObjects(from start: Int) -> [LostObjectDocument]
+    /// An export with one page of its lost objects, for administrators only. Nil if the node does not know it.
+    /// - Parameter id: nil for the latest export.
+    func detailedExport(_ id: String?, lostFrom start: Int) -> SnapshotExportDocument?
 
     /// Begins to write. - Throws: why not.
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument
@@ -22,6 +23,5 @@ package protocol SnapshotAdministration: Sendable {
 }
 
 extension SnapshotAdministration {
-    package func lostObjects(from start: Int) -> [LostObjectDocument] { [] }
     package func detailedRestore(lostFrom start: Int) -> RestoreDocument? { restore }
 }

@@ -12,24 +12,31 @@ import ServerSettings
 struct SnapshotRequests: SnapshotAdministration {
     let node: AdministeredNode
 
-    var export: SnapshotExportDocument? { node.exporter.progress.map { SnapshotExportDocument($0) } }
+    var export: SnapshotExportDocument? { node.exporter.latest.map { SnapshotExportDocument($0) } }
 
-    func lostObjects(from start: Int) -> [LostObjectDocument] {
-        (node.exporter.progress?.lost ?? []).dropFirst(start).prefix(LostObjectDocument.pageCountMax).map {
-            LostObjectDocument($0)
+    func detailedExport(_ id: String?, lostFrom start: Int) -> SnapshotExportDocument? {
+        let progress = if let id { node.exporter.progress(of: id) } else { node.exporter.latest }
+        guard let progress else { return nil }
+        var document = SnapshotExportDocument(progress)
+        if document.lostCount != nil {
+            document.lost = progress.lost.dropFirst(start).prefix(LostObjectDocument.pageCountMax).map {
+                LostObjectDocument($0)
+            }
         }
+        return document
     }
 
     func begin(_ request: SnapshotFileRequest) async throws(AdminError) -> SnapshotExportDocument {
-        _ = try await start(request)
-        guard let export else { throw AdminError(.internalServerError, "Failed", "The snapshot was not started.") }
-        return export
+        guard let progress = node.exporter.progress(of: try await start(request).id) else {
+            throw AdminError(.internalServerError, "Failed", "The snapshot was not started.")
+        }
+        return SnapshotExportDocument(progress)
     }
 
     /// - Parameter base: an encoded `BackupBase`; empty for a full snapshot.
     func start(
         _ request: SnapshotFileRequest, base: [UInt8] = [], uploadMark: String? = nil, sink: BackupSink? = nil
-    ) async throws(AdminError) -> Task<Result<BackupFile, BackupError>, Never> {
+    ) async throws(AdminError) -> BackupExporter.Export {
         let (settings, withData) = (node.configuration, request.withData ?? true)
         var backup: BackupRequest =
             request.path.map { BackupRequest(path: $0, withData: withData) }
@@ -142,6 +149,7 @@ extension SnapshotExportDocument {
         self.init(
             path: progress.request.path, withData: progress.request.withData, state: state, index: progress.index,
             bytesDone: done, bytesTotal: progress.fileByteCount, id: id, error: failure)
+        exportId = progress.exportID
         if progress.omittedBodyCount > 0 { bodiesOmitted = progress.omittedBodyCount }
         (claim, carriesMasterKey) = (progress.claim, progress.carriesMasterKey)
         if progress.isRepeatable { repeatable = true }

@@ -34,7 +34,7 @@ package struct SnapshotFileRequest: Codable, Sendable, Equatable {
     }
 }
 
-/// `GET /metadata/snapshots`: how far the file is that was asked for last.
+/// `GET /metadata/snapshots`: the progress of one export.
 package struct SnapshotExportDocument: Codable, Sendable, Equatable {
     package enum State: String, Codable, Sendable {
         case running, done, failed
@@ -42,7 +42,11 @@ package struct SnapshotExportDocument: Codable, Sendable, Equatable {
 
     /// Marks a download that lacks unreadable objects, or whose claim was refused. A request must ask for one with `accept`.
     package static let incompleteHeader = "Snapshot-Incomplete"
+    /// Has the `exportId` of a download.
+    package static let exportIdHeader = "Snapshot-Export-Id"
 
+    /// Names this export at its node from the start. A node of release 1.0.0 gives none.
+    package var exportId: String?
     package var path: String
     package var withData: Bool
     package var state: State

@@ -14,6 +14,8 @@ struct SnapshotDownload {
     private let all: AdminClient
     /// The one that sends the snapshot, once that is known.
     private(set) var node: AdminClient
+    /// The id of its export there. A node of release 1.0.0 gives none.
+    private(set) var exportID: String?
     /// The snapshot lacks objects that cannot be read, or its claim was refused.
     private(set) var isIncomplete = false
     /// The download broke off at a body that `node` will leave out next time.
@@ -67,7 +69,7 @@ struct SnapshotDownload {
     }
 
     private mutating func open(_ query: String, _ base: [UInt8]?) async throws -> WebClient.Exchange {
-        var found: (exchange: WebClient.Exchange, endpoint: Endpoint, isIncomplete: Bool)?
+        var found: (exchange: WebClient.Exchange, endpoint: Endpoint, headers: HTTPHeaders)?
         _ = try await all.ask(
             .POST, "/metadata/snapshots/download?\(query)", seconds: Self.startSeconds, isRepeatable: true
         ) { (endpoint, request) async throws(WebFailure) in
@@ -78,12 +80,13 @@ struct SnapshotDownload {
             let exchange = try await request.begin()
             let head = try await exchange.cancellable { () async throws(WebFailure) in try await exchange.answer() }
             guard head.status == .ok else { return try await request.answer(after: head, of: exchange) }
-            found = (exchange, endpoint, head.headers.contains(name: SnapshotExportDocument.incompleteHeader))
+            found = (exchange, endpoint, head.headers)
             return nil
         }
         guard let found else { preconditionFailure("`ask` returns only after the status 200") }
         node = AdminClient(endpoints: [found.endpoint], token: all.token, tls: all.tls)
-        isIncomplete = found.isIncomplete
+        exportID = found.headers.first(name: SnapshotExportDocument.exportIdHeader)
+        isIncomplete = found.headers.contains(name: SnapshotExportDocument.incompleteHeader)
         return found.exchange
     }
 
@@ -97,15 +100,11 @@ struct SnapshotDownload {
         } catch {
             try Task.checkCancellation()
             // A response that has begun cannot say why it fails.
-            let export = await progress()
+            let export = try? await NodeExport(node: node, id: exportID, location: "the download").progress(seconds: 10)
             isRepeatable = export?.repeatable == true
             let reason = export?.error ?? "\(error)"
             throw AdminFailure.transferFailed("The download broke off, and the snapshot was not stored: \(reason)")
         }
-    }
-
-    func progress() async -> SnapshotExportDocument? {
-        try? await AdminClient.decode(SnapshotExportDocument.self, node.ask(.GET, "/metadata/snapshots", seconds: 10))
     }
 
     /// The node drops the claim by itself only if it has not sent everything yet.

@@ -3,17 +3,21 @@ import NIOHTTP1
 
 extension AdminRoute {
     static let snapshot = AdminRoute(
-        .GET, "/metadata/snapshots", action: "snapshot-progress", audit: .withCredentials, parameters: ["lost_from"]
+        .GET, "/metadata/snapshots", action: "snapshot-progress", audit: .withCredentials,
+        parameters: ["export_id", "lost_from"]
     ) { call throws(AdminError) in
         guard let start = Int(call.query["lost_from"] ?? "0"), start >= 0 else {
             throw .malformed("lost_from must be a non-negative integer.")
         }
-        guard var export = try call.snapshots.export else {
+        let id = call.query["export_id"]
+        guard let export = try call.snapshots.detailedExport(id, lostFrom: start) else {
             throw AdminError(
                 .notFound, "NoSnapshot",
-                "No snapshot has been requested since this node started. POST to this path to create one.")
+                id == nil
+                    ? "No snapshot has been requested since this node started. POST to this path to create one."
+                    : "This node has no export with this export_id. It keeps only its latest exports, and none across a restart."
+            )
         }
-        if export.lostCount != nil { export.lost = try call.snapshots.lostObjects(from: start) }
         return AdminJSON.encode(export)
     }
 

@@ -101,6 +101,7 @@ extension AdminService {
             }
         }
         var headers: HTTPResponseHeaders = ["Content-Type": "application/octet-stream", "Cache-Control": "no-store"]
+        headers.add(name: SnapshotExportDocument.exportIdHeader, value: export.id)
         if export.isIncomplete { headers.add(name: SnapshotExportDocument.incompleteHeader, value: "true") }
         return HTTPResponse(status: .ok, headers: headers, body: body, closesConnection: true)
     }

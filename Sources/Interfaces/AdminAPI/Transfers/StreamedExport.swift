@@ -5,6 +5,7 @@ import NIOCore
 
 /// Passes an export to a response, piece by piece. The export ends when this is released, even if no response began.
 final class StreamedExport: Sendable {
+    let id: String
     let byteCount: UInt64
     let isIncomplete: Bool
     private let first: [UInt8]
@@ -21,21 +22,22 @@ final class StreamedExport: Sendable {
     ) async throws(AdminError) {
         let (pieces, giving) = AsyncStream<[UInt8]>.makeStream()
         let (waiting, turns) = AsyncStream<Void>.makeStream()
-        let task = try await SnapshotRequests(node: node).start(options, base: base, uploadMark: uploadMark) { bytes in
+        let export = try await SnapshotRequests(node: node).start(options, base: base, uploadMark: uploadMark) { bytes in
             giving.yield(bytes)
             guard await waiting.nextElement() != nil else { throw ClientLeft() }
         }
+        let task = export.task
         downloads.forgetLatest()
         Task {
             _ = await task.value
             giving.finish()
         }
-        guard let first = await pieces.nextElement(), let progress = node.exporter.progress else {
+        guard let first = await pieces.nextElement(), let progress = node.exporter.progress(of: export.id) else {
             task.cancel()
             if !Task.isCancelled, case .failure(let error) = await task.value { throw AdminError(error) }
             throw .transferBroken
         }
-        (byteCount, isIncomplete) = (progress.fileByteCount, progress.isIncomplete)
+        (id, byteCount, isIncomplete) = (export.id, progress.fileByteCount, progress.isIncomplete)
         (self.first, self.pieces, self.turns, self.task) = (first, pieces, turns, task)
         record = { downloads.add($0, mayLag: options.consistency == .eventual) }
     }

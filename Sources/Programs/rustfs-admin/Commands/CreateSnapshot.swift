@@ -121,27 +121,32 @@ struct CreateSnapshot: AdminCommand {
             bytesTotal: header.fileByteCount, id: file.end.id, error: nil)
         (export.claim, export.carriesMasterKey) = (header.outside?.claim, header.carriesMasterKey)
         if !hasData, header.figures.bodies > 0 { export.bodiesOmitted = header.figures.bodies }
-        // A node of release 1.0 does not mark an incomplete download.
-        let progress = download.isIncomplete || surveys ? await download.progress() : nil
-        if let progress, progress.id == export.id {
-            (export.lostCount, export.lost, export.error) = (progress.lostCount, progress.lost, progress.error)
-            if export.lostCount != nil { export = try await withAllLost(export, node) }
-            if let count = export.lostCount, !skipLost, export.error == nil {
-                export.error =
-                    "The snapshot was written, but is incomplete. It lacks the objects that cannot be read (\(count) in all)."
-            }
-        } else if skipLost {
-            throw AdminFailure.unknown("\(location) was written, but the node no longer lists the lost objects.")
-        } else if download.isIncomplete {
-            export.error = "The snapshot was written, but is incomplete, and the node no longer lists what it lacks."
+        export.exportId = download.exportID
+        // A node of release 1.0.0 does not mark an incomplete download.
+        if download.isIncomplete || surveys && download.exportID == nil {
+            await addShortfall(
+                to: &export, from: NodeExport(node: node, id: download.exportID, location: export.path) { $0.id == file.end.id }
+            )
         }
         if export.error != nil { export.state = .failed }
-        try show(export, AdminJSON.encode(export))
+        try show(export)
         // The reader of a pipe can still fail.
         guard location != .standard else { return }
         do throws(AdminFailure) {
             _ = try await node.ask(.POST, "/metadata/snapshots/confirm?id=\(file.end.id)", seconds: 60)
         } catch { Console.warn("rustfs-admin: warning: it is not recorded as the last good backup. \(error.message)") }
+    }
+
+    /// Asks the node what a download lacks. The file is stored by now, so a failure to find out makes it only incomplete.
+    private func addShortfall(to export: inout SnapshotExportDocument, from source: NodeExport) async {
+        do throws(AdminFailure) {
+            let report = try await source.withAllLost(source.progress())
+            (export.lostCount, export.lost, export.error) = (report.lostCount, report.lost, report.error)
+        } catch { export.error = "The snapshot was written, but what it lacks is not known. \(error.message)" }
+        if let count = export.lostCount, !skipLost, export.error == nil {
+            export.error =
+                "The snapshot was written, but is incomplete. It lacks the objects that cannot be read (\(count) in all)."
+        }
     }
 
     private func receive(
@@ -166,47 +171,22 @@ struct CreateSnapshot: AdminCommand {
         if withoutClaim { request.withoutClaim = true }
         if withoutCopy { request.withoutCopy = true }
         if selfContained { request.selfContained = true }
-        let begun = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
-        let file = try AdminClient.decode(SnapshotExportDocument.self, begun).path
-        let (export, bytes) = try await follow("writing the snapshot", at: "/metadata/snapshots") {
-            (target) throws(AdminFailure) in
-            let bytes = try await node.ask(.GET, target, seconds: 60)
-            let export = try AdminClient.decode(SnapshotExportDocument.self, bytes)
-            guard export.path == file else {
-                throw .unknown("The node is now writing another snapshot (\(export.path)). Check whether \(file) exists.")
-            }
-            return ((export, bytes), export.state == .running ? Progress.line(export.bytesDone, of: export.bytesTotal) : nil)
+        let answer = try await node.ask(.POST, "/metadata/snapshots", body: AdminJSON.encode(request), seconds: 60)
+        let begun = try AdminClient.decode(SnapshotExportDocument.self, answer)
+        let source = NodeExport(node: node, id: begun.exportId, location: begun.path) { $0.path == begun.path }
+        let export = try await follow("writing the snapshot", at: source.target) { (_) throws(AdminFailure) in
+            let export = try await source.progress()
+            return (export, export.state == .running ? Progress.line(export.bytesDone, of: export.bytesTotal) : nil)
         }
-        guard export.lostCount != nil else { return try show(export, bytes) }
-        let whole = try await withAllLost(export, node)
-        try show(whole, AdminJSON.encode(whole))
+        try show(await source.withAllLost(export))
     }
 
-    private func withAllLost(
-        _ export: SnapshotExportDocument, _ node: AdminClient
-    ) async throws(AdminFailure) -> SnapshotExportDocument {
-        var lost = export.lost ?? []
-        while lost.count < export.lostCount ?? 0 {
-            let bytes = try await node.ask(.GET, "/metadata/snapshots?lost_from=\(lost.count)", seconds: 60)
-            let page = try AdminClient.decode(SnapshotExportDocument.self, bytes)
-            guard page.id == export.id, let more = page.lost, !more.isEmpty else {
-                throw .unknown(
-                    "\(export.path) was written, but the node has started another snapshot and no longer lists the lost objects."
-                )
-            }
-            lost += more
-        }
-        var whole = export
-        whole.lost = lost
-        return whole
-    }
-
-    private func show(_ export: SnapshotExportDocument, _ bytes: [UInt8]) throws(AdminFailure) {
+    private func show(_ export: SnapshotExportDocument) throws(AdminFailure) {
         if let error = export.error, export.id == nil {
             throw .answered(
                 status: 409, AdminErrorDocument(code: "SnapshotFailed", message: "The snapshot was not written: \(error)"))
         }
-        if connection.output == .table { describe(export) } else { Console.write(bytes: bytes) }
+        if connection.output == .table { describe(export) } else { Console.write(bytes: AdminJSON.encode(export)) }
         warn(about: export)
         guard let shortfall = export.error else { return }
         Console.warn("rustfs-admin: \(shortfall)")
