@@ -117,7 +117,8 @@ struct ModuleTests {
         // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
         // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB.
         let untested: Set = [
-            "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CRocksDB", "CRocksDBLogger",
+            "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CRocksDB",
+            "CRocksDBLogger",
             "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin", "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })

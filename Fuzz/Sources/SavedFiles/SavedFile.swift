@@ -9,4 +9,7 @@ package struct SavedFile {
     package let bytes: [UInt8]
 
     package init(_ path: String, byteCountMax: Int) throws { bytes = Self.contents.withLock { $0[path] ?? [] } }
+    package init(bytes: [UInt8]) { self.bytes = bytes }
+
+    package func text() throws -> String { String(decoding: bytes, as: UTF8.self) }
 }

@@ -24,7 +24,7 @@ public func fuzzText(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
 private func checkEncodings(_ input: [UInt8]) {
     _ = (Base64.decode(input), Base64URL.decode(input[...]), Hexadecimal.decode(input.span), HeaderText.value(input))
     precondition(Base64.decode(Base64.encode(input).utf8) == input, "Base64 keeps every byte")
-    _ = (try? SavedText.decode(input).withoutSurroundingSpace, SavedText.hiddenBeginning(of: input))
+    _ = String(decoding: input, as: UTF8.self).withoutSurroundingSpace
     do throws(MalformedJSON) { _ = try JSONReader.read(input) } catch {
         if case .syntax(let byte) = error { _ = JSONReader.explainSyntaxError(atByte: byte, of: input) }
     }

@@ -31,12 +31,22 @@ package final class Policy: Sendable {
         self.statements = statements
     }
 
+    /// What an editor does not show before a policy's first brace; empty if there is nothing of that kind.
+    private static func hiddenBeginning(of json: [UInt8]) -> String {
+        switch json.first {
+        case 0xEF where json.starts(with: "\u{FEFF}".utf8): "it begins with a byte order mark; save it as UTF-8 without BOM"
+        case 0x00, 0xFE, 0xFF: "it is not UTF-8; save it as UTF-8"
+        case 0x09, 0x0A, 0x0D, 0x20: "it begins with white space"
+        default: ""
+        }
+    }
+
     /// - Throws: also for a condition key that no request has an answer to here.
     package convenience init(_ json: [UInt8], kind: Kind, name: String) throws(MalformedPolicy) {
         guard json.count <= Self.byteCountMax else { throw MalformedPolicy("Policy is larger than \(Self.byteCountMax) bytes") }
         guard json.first == UInt8(ascii: "{"), case .object(let members) = try Self.read(json) else {
             throw MalformedPolicy("Policies must be valid JSON and the first byte must be '{'")
-                .within(SavedText.hiddenBeginning(of: json) ?? "")
+                .within(Self.hiddenBeginning(of: json))
         }
         var hasVariables = false
         var written: [JSONValue] = []

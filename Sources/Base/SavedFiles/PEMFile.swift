@@ -1,7 +1,7 @@
 package import NIOSSL
 import TextFormats
 
-/// Certificates and private keys: PEM in any encoding of text, or DER. Reading blocks.
+/// Certificates and private keys: PEM as an editor saves it, or DER. Reading blocks.
 package enum PEMFile {
     /// A system's bundle of authorities has a few hundred KiB.
     private static let byteCountMax = 16 << 20

@@ -13,6 +13,9 @@ package struct SavedFile {
 
     package private(set) var bytes: [UInt8] = []
 
+    /// For content that is already in memory, such as a file from an archive.
+    package init(bytes: [UInt8]) { self.bytes = bytes }
+
     package init(_ path: String, byteCountMax: Int) throws(Problem) {
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw Problem(description: "cannot be opened: \(Self.systemReason)") }
@@ -33,11 +36,6 @@ package struct SavedFile {
                 throw Problem(description: "is larger than \(byteCountMax) bytes; is it the right file?")
             }
         }
-    }
-
-    /// Whatever Unicode encoding it has, and without a byte order mark.
-    package func text() throws(Problem) -> String {
-        do { return try SavedText.decode(bytes) } catch { throw Problem(description: error.description, place: error.place) }
     }
 
     /// A pipe or a terminal gives its content only once.

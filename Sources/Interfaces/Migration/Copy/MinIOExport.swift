@@ -1,7 +1,6 @@
 import Foundation
 import S3Requests
 import SavedFiles
-import TextFormats
 
 /// The files of `mc admin cluster iam export`, in its zip or unpacked. They hold secret keys, so the zip is read in memory.
 struct MinIOExport {
@@ -21,7 +20,7 @@ struct MinIOExport {
 
     func entries(of name: String) throws -> [String: [String: Any]] {
         do {
-            let text = try SavedText.decode(content(of: "\(name).json"))
+            let text = try SavedFile(bytes: content(of: "\(name).json")).text()
             guard let entries = try? JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: [String: Any]] else {
                 throw MigrationError("is not the JSON that `mc admin cluster iam export` writes")
             }

@@ -1,36 +1,8 @@
 import Testing
 import TextFormats
 
-@Suite("Text as people save and write it")
-struct SavedTextTests {
-    private static func bytes(_ text: String, width: Int, isBigEndian: Bool) -> [UInt8] {
-        guard width > 1 else { return Array(text.utf8) }
-        let units: [UInt32] = width == 2 ? text.utf16.map { UInt32($0) } : text.unicodeScalars.map(\.value)
-        return units.flatMap { unit -> [UInt8] in
-            let little = (0..<width).map { UInt8(truncatingIfNeeded: unit >> (8 * $0)) }
-            return isBigEndian ? little.reversed() : little
-        }
-    }
-
-    @Test("Every encoding gives the same text, with or without a byte order mark", arguments: [1, 2, 4], [false, true])
-    func encodings(width: Int, isBigEndian: Bool) throws {
-        for text in ["", "a", "key: é😀\r\n"] {
-            for mark in ["", "\u{FEFF}"] {
-                #expect(try SavedText.decode(Self.bytes(mark + text, width: width, isBigEndian: isBigEndian)) == text)
-            }
-        }
-    }
-
-    @Test("What is no text is refused, with the place if it has one")
-    func undecodable() {
-        let latin1 = #expect(throws: SavedText.Undecodable.self) {
-            try SavedText.decode(Array("é\r\nü: ".utf8) + [0xE4, 0x0A])
-        }
-        #expect(latin1?.description == "is not UTF-8 text (line 2, column 4); save it as UTF-8")
-        #expect(throws: SavedText.Undecodable.self) { try SavedText.decode([0xFF, 0xFE, 0x61, 0, 0x0A]) }
-        #expect(throws: SavedText.Undecodable.self) { try SavedText.decode([0xFF, 0xFE, 0, 0xD8]) }
-    }
-
+@Suite("Text as people write it")
+struct WrittenTextTests {
     @Test(
         "What would steer a terminal is escaped",
         arguments: [
