@@ -229,7 +229,7 @@ let package = Package(
                 "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
                 "WebConsole",
                 "ArgumentParser", "Logging",
-                "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
+                "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
 
@@ -401,7 +401,7 @@ func products() -> [String: [String]] {
         "swift-nio-http2": ["NIOHPACK", "NIOHTTP2"],
         "swift-nio-ssl": ["NIOSSL"],
         "swift-protobuf": ["SwiftProtobuf"],
-        "swift-service-lifecycle": ["ServiceLifecycle", "UnixSignals"],
+        "swift-service-lifecycle": ["UnixSignals"],
     ]
 }
 

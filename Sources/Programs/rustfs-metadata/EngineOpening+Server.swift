@@ -8,18 +8,17 @@ import ReplicaCore
 import Replication
 import RustFSMetadata
 import ServerSettings
-import ServiceLifecycle
 
 // The server opens its engines with the library that others embed.
 
 extension EngineOpening {
     /// - Returns: nil: the server was told to stop while it waited to join.
-    static func replicatedUnlessStopped(
-        _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration
+    static func replicated(
+        _ configuration: EngineConfiguration, _ cluster: ClusterConfiguration, unless stop: StopSignal
     ) async throws -> ReplicatedEngine? {
         let admitted: ClusterConfiguration
         do {
-            admitted = try await cancelWhenGracefulShutdown { try await ClusterJoiner(configuration).admit(cluster) }
+            admitted = try await stop.cancelling { try await ClusterJoiner(configuration).admit(cluster) }
         } catch is CancellationError { return nil }
         return try await replicated(configuration, admitted)
     }

@@ -2,7 +2,6 @@ import Glibc
 import Logging
 import NIOPosix
 import Replication
-import ServiceLifecycle
 import Synchronization
 import Telemetry
 
@@ -22,6 +21,7 @@ final class Recovery: Sendable {
     private static let interval = Duration.seconds(1)
 
     private let restart: SelfRestart
+    private let stopSignal: StopSignal
     private let probe: ResourceProbe
     private let configurationFault: @Sendable () -> String?
     private let logger: Logger
@@ -29,8 +29,12 @@ final class Recovery: Sendable {
     private let restarting = Atomic<Bool>(false)
 
     /// - Parameter configurationFault: why a new run would not get the configuration; nil: it would. It may block.
-    init(_ restart: SelfRestart, probe: ResourceProbe, configurationFault: @escaping @Sendable () -> String?, logger: Logger) {
+    init(
+        _ restart: SelfRestart, stop: StopSignal, probe: ResourceProbe, configurationFault: @escaping @Sendable () -> String?,
+        logger: Logger
+    ) {
         self.restart = restart
+        stopSignal = stop
         self.probe = probe
         self.configurationFault = configurationFault
         self.logger = logger
@@ -51,7 +55,7 @@ final class Recovery: Sendable {
 
     /// Returns when the server is told to stop, or when it is time to restart.
     func watch(_ engine: some ServedEngine) async {
-        try? await cancelWhenGracefulShutdown { [self] in
+        try? await stopSignal.cancelling { [self] in
             while true {
                 if let stop = await engine.fault(), stop.remedy == .reopening || stop.remedy == .promotion {
                     return try await prepare(after: stop.reason, isPromotion: stop.remedy == .promotion)
@@ -69,9 +73,9 @@ final class Recovery: Sendable {
             // A first start that fails tells whoever started it. After a restart nobody is watching, and the disk may be full again.
             guard restart.count > 0, StopRemedy(failure: "\(error)") == .reopening else { throw error }
             let reason = "\(error)"
-            try? await cancelWhenGracefulShutdown { [self] in try await prepare(after: reason) }
+            try? await stopSignal.cancelling { [self] in try await prepare(after: reason) }
         }
-        if isRestarting, !Task.isShuttingDownGracefully { restart.execute() }
+        if isRestarting, !stopSignal.hasArrived { restart.execute() }
     }
 
     /// Returns when a restart can succeed.
@@ -99,7 +103,7 @@ final class Recovery: Sendable {
         Task { [self] in
             try? await Task.sleep(for: Self.closingDurationMax)
             logger.error("The stores did not close in time")
-            if Task.isShuttingDownGracefully {
+            if stopSignal.hasArrived {
                 LogBacklog.standardError.flush()
                 _exit(1)
             }

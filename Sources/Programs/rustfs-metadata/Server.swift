@@ -22,7 +22,6 @@ import RustFSMetadata
 import S3API
 import S3Requests
 import ServerSettings
-import ServiceLifecycle
 import Synchronization
 import TLSCertificates
 import Telemetry
@@ -30,7 +29,7 @@ import UnixSignals
 import WebConsole
 
 /// Wires the parts of a node, in the order of their needs, and takes them down in the reverse one. It decides nothing.
-struct Server: Service {
+struct Server: Sendable {
     let loaded: LoadedConfiguration
     let metrics: PrometheusMetricsFactory
     let trail: AuditTrail
@@ -44,18 +43,15 @@ struct Server: Service {
 
     /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
     /// nothing that was acknowledged.
-    func run() async throws {
-        var group = ServiceGroupConfiguration(
-            services: [.init(service: Node(server: self), successTerminationBehavior: .gracefullyShutdownGroup)],
-            gracefulShutdownSignals: [.sigterm, .sigint], logger: Logger(label: "lifecycle", level: .warning))
-        group.maximumGracefulShutdownDuration = nil
-        try await ServiceGroup(configuration: group).run()
+    @concurrent func run() async throws {
+        try await Node(server: self, stop: StopSignal()).run()
     }
 }
 
 /// One start and stop of the server.
-private struct Node: Service {
+private struct Node: Sendable {
     let server: Server
+    let stop: StopSignal
 
     private var configuration: ServerConfiguration { server.configuration }
     private var logger: Logger { server.logger }
@@ -65,8 +61,8 @@ private struct Node: Service {
     private let budget: HTTPBufferBudget
     private let recovery: Recovery
 
-    init(server: Server) {
-        self.server = server
+    init(server: Server, stop: StopSignal) {
+        (self.server, self.stop) = (server, stop)
         engineConfiguration = EngineConfiguration(server.configuration, logger: server.logger)
         connections = ConnectionLimits(budgeting: server.configuration, server.logger)
         let s3 = server.configuration.s3
@@ -74,7 +70,8 @@ private struct Node: Service {
         budget = HTTPBufferBudget(
             byteCountMax: s3.limits.bufferBytesMax, soleAccount: hasOneAccount ? s3.root.canonicalID : nil)
         recovery = Recovery(
-            server.restart, probe: ResourceProbe(engineConfiguration), configurationFault: server.configurationFault,
+            server.restart, stop: stop, probe: ResourceProbe(engineConfiguration),
+            configurationFault: server.configurationFault,
             logger: server.logger)
     }
 
@@ -108,7 +105,7 @@ private struct Node: Service {
         _ cluster: ClusterConfiguration, on loops: MultiThreadedEventLoopGroup
     ) async throws {
         let secrets = try MasterSecrets.load(configuration)
-        guard let engine = try await EngineOpening.replicatedUnlessStopped(engineConfiguration, cluster) else { return }
+        guard let engine = try await EngineOpening.replicated(engineConfiguration, cluster, unless: stop) else { return }
         server.metrics.registerReplication(engine)
         try await run(
             engine, masterSecrets: secrets, on: loops, startPeers: { try await engine.start() },
