@@ -492,6 +492,10 @@ where ![.system, .plugin].contains(target.type)
     if target.type != .test { target.swiftSettings?.append(.strictMemorySafety()) }
     // Optimizing most tests would take longer than it saves, and the code that they test is optimized anyway. These process many bytes.
     let optimized = ["KeyValueStoreTests", "ObjectDataStoreTests", "RaftStorageTests"]
+    // No S3 or gRPC request runs their code. They must stay out of the library, whose users cannot take unsafe flags.
+    if ["AdminDocuments", "Doctor", "ServerSettings"].contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+    }
     if target.type == .test, !optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
 }
 
