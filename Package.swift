@@ -168,9 +168,14 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "HTTP1Server",
-                "MetadataState", "RequestLog", "S3API", "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto",
-                "Logging", "NIOCore", "NIOHTTP1",
+                "Authorization", "BodyIdentity", "Encryption", "Engines", "HTTP1Server", "MetadataState", "RequestLog", "S3API",
+                "S3Requests", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+            ]),
+        module(
+            "Sources/Interfaces/MigrationCopy",
+            [
+                "Authorization", "CInflate", "Checksum", "MetadataState", "Migration", "S3API", "S3Requests", "SavedFiles",
+                "SharedOperations", "TextFormats", "Crypto", "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",
@@ -214,7 +219,7 @@ let package = Package(
             "Sources/Programs/rustfs-admin",
             [
                 "AccessPolicy", "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration",
-                "ProgramMain", "S3Requests", "SavedFiles",
+                "MigrationCopy", "ProgramMain", "S3Requests", "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
             ]),
@@ -319,7 +324,8 @@ let package = Package(
                 "BodyIdentity", "Checksum", "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "RandomTestKit",
                 "Crypto", "NIOCore",
             ]),
-        tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
+        tests("Tests/MigrationCopyTests", ["AccessPolicy", "MetadataState", "Migration", "MigrationCopy"]),
+        tests("Tests/MigrationTests", ["MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
         tests(
             "Tests/NotificationsTests",

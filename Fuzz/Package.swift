@@ -75,6 +75,12 @@ let package = Package(
             ]),
         .target(
             name: "S3Requests", dependencies: ["Engines", "TextFormats", .product(name: "NIOHTTP1", package: "swift-nio")]),
+        .target(
+            name: "Migration",
+            dependencies: [
+                "Crypto", "MetadataState", "S3API", "S3Requests", "SharedOperations", "TextFormats",
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+            ]),
         .target(name: "AdminDocuments"),
         .executableTarget(name: "fuzz-admin-request", dependencies: ["Addresses", "AdminDocuments"]),
         .executableTarget(
@@ -131,8 +137,8 @@ let package = Package(
         .executableTarget(
             name: "fuzz-migration-source",
             dependencies: [
-                "Authorization", "CInflate", "Checksum", "Crypto", "MetadataState", "S3API", "S3Requests", "SavedFiles",
-                "SharedOperations", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
+                "Authorization", "CInflate", "Checksum", "Crypto", "MetadataState", "Migration", "S3API", "S3Requests",
+                "SavedFiles", "SharedOperations", "TextFormats", .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
             ]),
         .executableTarget(

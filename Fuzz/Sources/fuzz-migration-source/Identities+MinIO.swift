@@ -1,1 +1,1 @@
-../../../Sources/Interfaces/Migration/Copy/Identities+MinIO.swift
+../../../Sources/Interfaces/MigrationCopy/Identities+MinIO.swift

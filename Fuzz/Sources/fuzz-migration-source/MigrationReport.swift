@@ -1,1 +1,1 @@
-../../../Sources/Interfaces/Migration/Copy/MigrationReport.swift
+../../../Sources/Interfaces/MigrationCopy/MigrationReport.swift

@@ -1,1 +1,1 @@
-../../../Sources/Interfaces/Migration/Copy/MinIOExport.swift
+../../../Sources/Interfaces/MigrationCopy/MinIOExport.swift

@@ -1,1 +1,1 @@
-../../../Sources/Interfaces/Migration/Copy/SourceLifecycle.swift
+../../../Sources/Interfaces/MigrationCopy/SourceLifecycle.swift

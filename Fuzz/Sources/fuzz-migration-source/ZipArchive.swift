@@ -1,1 +1,1 @@
-../../../Sources/Interfaces/Migration/Copy/ZipArchive.swift
+../../../Sources/Interfaces/MigrationCopy/ZipArchive.swift

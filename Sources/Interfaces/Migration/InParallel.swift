@@ -1,5 +1,5 @@
 /// Works on what `next` gives, on at most `width` items at a time. The first error ends it.
-func inParallel<Item: Sendable>(
+package func inParallel<Item: Sendable>(
     _ width: Int, next: () async throws -> Item?, work: @escaping @Sendable (Item) async throws -> Void
 ) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in

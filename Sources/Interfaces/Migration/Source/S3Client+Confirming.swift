@@ -1,8 +1,8 @@
-import MetadataState
-import S3Requests
+package import MetadataState
+package import S3Requests
 
 /// Asks twice. If one of the two answers is wrong, a third one is right.
-func confirmed<Value: Equatable>(_ ask: () async throws -> Value) async throws -> Value {
+package func confirmed<Value: Equatable>(_ ask: () async throws -> Value) async throws -> Value {
     let first = try await ask()
     return try await ask() == first ? first : try await ask()
 }
@@ -10,12 +10,12 @@ func confirmed<Value: Equatable>(_ ask: () async throws -> Value) async throws -
 /// Whatever a migration leaves behind is lost with the source, so one answer that something is absent is never enough. An overloaded
 /// MinIO, for example, answers a listing with 200 and no keys.
 extension S3Client {
-    func confirmedSetting(_ name: String, of bucket: String) async throws -> [UInt8]? {
+    package func confirmedSetting(_ name: String, of bucket: String) async throws -> [UInt8]? {
         try await confirmed { try await setting(name, of: bucket) }
     }
 
     /// Whether a listing has an object of exactly this key.
-    func lists(_ key: ObjectKey, in bucket: String) async throws -> Bool {
+    package func lists(_ key: ObjectKey, in bucket: String) async throws -> Bool {
         // Asked for one key, MinIO looks the prefix up as an object, and repeats it.
         var listing = SourceListing(
             self, bucket: bucket, withVersions: false, query: ["prefix": key.description, "max-keys": "2"])
@@ -29,7 +29,7 @@ extension S3Client {
     }
 
     /// Whether there is a reason for listings to lack the key: MinIO hides `a/b` while it has any version of `a`.
-    func mayHide(_ key: ObjectKey, in bucket: String) async throws -> Bool {
+    package func mayHide(_ key: ObjectKey, in bucket: String) async throws -> Bool {
         for end in key.bytes.indices.dropFirst() where key.bytes[end] == UInt8(ascii: "/") {
             let above = ObjectKey(validated: Array(key.bytes[..<end]))
             do {

@@ -1,21 +1,21 @@
-import MetadataState
-import NIOCore
-import S3Requests
+package import MetadataState
+package import NIOCore
+package import S3Requests
 import SharedOperations
 
 /// Bytes on their way from the source. The last ones are given only if all were right, so that nobody completes a wrong copy.
-actor SourceBytes: StreamedContent {
+package actor SourceBytes: StreamedContent {
     /// What is computed of the bytes, and what must come out.
-    struct Checks: Sendable {
+    package struct Checks: Sendable {
         var computesMD5 = true
-        var md5: EntityTag?
+        package var md5: EntityTag?
         /// Computes an additional checksum, and may have seen the bytes before these.
         var summer = ContentHasher(md5: false, checksum: nil)
-        var checksum: ObjectChecksum?
+        package var checksum: ObjectChecksum?
     }
 
-    nonisolated let byteCount: UInt64
-    let checks: Checks
+    package nonisolated let byteCount: UInt64
+    package nonisolated let checks: Checks
     private let body: S3Client.Body
     private let progress: @Sendable (Int) -> Void
     private var hasher: ContentHasher
@@ -35,15 +35,15 @@ actor SourceBytes: StreamedContent {
     }
 
     /// Of what was given so far.
-    var md5: EntityTag {
+    package var md5: EntityTag {
         guard let etag = hasher.etag else { preconditionFailure("the MD5 was not asked for") }
         return etag
     }
 
     /// Computed together with the MD5.
-    var crc64: ObjectChecksum? { hasher.objectChecksum }
+    package var crc64: ObjectChecksum? { hasher.objectChecksum }
 
-    func next() async throws -> ByteBuffer? {
+    package func next() async throws -> ByteBuffer? {
         let bytes = try await body.read()
         if let bytes {
             hasher.update(bytes)
@@ -92,5 +92,5 @@ struct PartsChecksum {
 }
 
 extension MigrationError {
-    static let mismatch = MigrationError("the data does not match its checksum")
+    package static let mismatch = MigrationError("the data does not match its checksum")
 }

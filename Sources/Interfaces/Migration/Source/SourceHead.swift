@@ -25,9 +25,9 @@ package struct SourceHead: Sendable {
 
     package let size: UInt64
     /// As the server has written it.
-    let tag: String
+    package let tag: String
     package let etag: EntityTag
-    let modifiedMilliseconds: UInt64
+    package let modifiedMilliseconds: UInt64
     package let digest: Digest
     /// The additional checksum, if there is one and it is clear what it is made of.
     package let checksum: ObjectChecksum?
@@ -113,5 +113,5 @@ package struct SourceHead: Sendable {
 }
 
 extension HTTPHeaders {
-    var areOfMinIO: Bool { self["server"].contains { $0.hasPrefix("MinIO") } }
+    package var areOfMinIO: Bool { self["server"].contains { $0.hasPrefix("MinIO") } }
 }

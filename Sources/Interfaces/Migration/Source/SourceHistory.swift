@@ -1,11 +1,11 @@
-import MetadataState
-import S3Requests
+package import MetadataState
+package import S3Requests
 
 /// The versions of one key at another server, oldest first, as two listings in a row have them.
 ///
 /// A node copies many keys at a time, and one history can take over 100 MB. So only one part is kept, and the key is listed again as
 /// far as the next one. Parts are counted from the newest version, where a listing begins.
-struct SourceHistory {
+package struct SourceHistory {
     private static var versionsPerPart: Int { 500 }
 
     private struct Listing {
@@ -23,13 +23,13 @@ struct SourceHistory {
     private let key: ObjectKey
     private var confirmed = Listing()
     /// The index of the first version that still has to be copied, or `count` if there is none.
-    private(set) var start = 0
+    package private(set) var start = 0
 
-    var count: Int { confirmed.count }
-    var isEmpty: Bool { confirmed.count == 0 }
+    package var count: Int { confirmed.count }
+    package var isEmpty: Bool { confirmed.count == 0 }
 
     /// - Parameter note: what has been copied so far.
-    init(_ client: S3Client, bucket: String, key: ObjectKey, after note: KeyNote = .untouched) async throws {
+    package init(_ client: S3Client, bucket: String, key: ObjectKey, after note: KeyNote = .untouched) async throws {
         (self.client, self.bucket, self.key) = (client, bucket, key)
         let (copiedCount, last) =
             if case .partial(let count, let last) = note { (Int(clamping: count), last) } else { (0, String?.none) }
@@ -44,7 +44,7 @@ struct SourceHistory {
         }
     }
 
-    mutating func version(at index: Int) async throws -> SourceVersion {
+    package mutating func version(at index: Int) async throws -> SourceVersion {
         let newerCount = count - 1 - index
         if let version = confirmed.kept[newerCount] { return version }
         let part = newerCount / Self.versionsPerPart

@@ -1,25 +1,25 @@
-import MetadataState
-import S3Requests
+package import MetadataState
+package import S3Requests
 
 /// Goes through a bucket, page by page or key by key.
-struct SourceListing {
+package struct SourceListing {
     /// `rustfs-admin` holds a key's history in memory. MinIO allows a tenth of this by default.
     private static let versionCountMax = 100_000
 
     private let client: S3Client
-    let withVersions: Bool
+    package let withVersions: Bool
     private var request: S3Client.Request?
     private var pending: ArraySlice<SourceVersion> = []
     /// That `nextHistory` has given.
-    private(set) var keyCount = 0
+    package private(set) var keyCount = 0
     /// `nextHistory` strikes out each key that it gives.
-    var awaited: Set<ObjectKey> = []
-    var cutoffMilliseconds: UInt64 = 0
+    package var awaited: Set<ObjectKey> = []
+    package var cutoffMilliseconds: UInt64 = 0
     /// The entries so far that were modified before the cutoff, by 16 bits of their hashes. With a single total, a deleted
     /// or replaced version would make up for one that was left out.
-    private(set) var olderCounts: [UInt16: Int] = [:]
+    package private(set) var olderCounts: [UInt16: Int] = [:]
 
-    init(_ client: S3Client, bucket: String, withVersions: Bool, query: [String: String?] = [:]) {
+    package init(_ client: S3Client, bucket: String, withVersions: Bool, query: [String: String?] = [:]) {
         self.client = client
         self.withVersions = withVersions
         var query = query
@@ -33,7 +33,7 @@ struct SourceListing {
         self.init(client, bucket: bucket, withVersions: true, query: ["prefix": key.description, "max-keys": "100"])
     }
 
-    mutating func nextPage() async throws -> SourcePage? {
+    package mutating func nextPage() async throws -> SourcePage? {
         guard let asked = request else { return nil }
         let root = withVersions ? "ListVersionsResult" : "ListBucketResult"
         let page: SourcePage
@@ -54,7 +54,7 @@ struct SourceListing {
     }
 
     /// The key that `nextHistory` gives.
-    mutating func nextKey() async throws -> ObjectKey? {
+    package mutating func nextKey() async throws -> ObjectKey? {
         while pending.isEmpty, let page = try await nextPage() { pending = page.versions[...] }
         return pending.first?.key
     }
@@ -72,7 +72,7 @@ struct SourceListing {
     }
 
     /// All versions of the next key, oldest first.
-    mutating func nextHistory() async throws -> [SourceVersion]? {
+    package mutating func nextHistory() async throws -> [SourceVersion]? {
         guard let key = try await nextKey() else { return nil }
         var history: [SourceVersion] = []
         try await readVersions(of: key) { history.append($0) }
@@ -88,7 +88,7 @@ extension S3Client {
 
     /// Always asks for pages: AWS refuses any other request of an account that may have more than 10,000 buckets.
     /// - Returns: each bucket with the date of its creation.
-    func buckets() async throws -> [String: String] {
+    package func buckets() async throws -> [String: String] {
         var (dates, tokens) = ([String: String](), Set<String>())
         var request = Request(query: ["max-buckets": "1000"])
         while true {
@@ -103,7 +103,7 @@ extension S3Client {
     }
 
     /// All versions of one key, oldest first.
-    func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
+    package func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
         var listing = SourceListing(self, bucket: bucket, versionsOf: key)
         return try await listing.nextKey() == key ? try await listing.nextHistory() ?? [] : []
     }

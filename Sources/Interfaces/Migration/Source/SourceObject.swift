@@ -1,33 +1,35 @@
 import Authorization
 import Crypto
 import Foundation
-import MetadataState
+package import MetadataState
 import NIOHTTP1
 import S3API
-import S3Requests
+package import S3Requests
 import SharedOperations
 import TextFormats
 
 /// A version of an object at another server.
-struct SourceObject: Sendable {
+package struct SourceObject: Sendable {
     private let client: S3Client
     private let name: (bucket: String, key: ObjectKey, version: String?)
     /// Asks for these very bytes.
     private var request: S3Client.Request
-    let head: SourceHead
+    package let head: SourceHead
     /// Metadata and tags, as PutObject takes them.
-    private(set) var headers: [String: String]
+    package private(set) var headers: [String: String]
     /// The modification time of its copy; nil: the time of copying.
-    var keptMilliseconds: UInt64?
+    package var keptMilliseconds: UInt64?
     /// When it was looked up.
-    let seenMilliseconds = S3ServiceConfiguration.systemClock()
+    package let seenMilliseconds = S3ServiceConfiguration.systemClock()
 
-    var size: UInt64 { head.size }
-    var etag: EntityTag { head.etag }
-    var activeRetention: Retention? { head.lock.retention.flatMap { $0.untilMilliseconds > seenMilliseconds ? $0 : nil } }
-    var isLocked: Bool { activeRetention != nil || head.lock.legalHold == .on }
+    package var size: UInt64 { head.size }
+    package var etag: EntityTag { head.etag }
+    package var activeRetention: Retention? {
+        head.lock.retention.flatMap { $0.untilMilliseconds > seenMilliseconds ? $0 : nil }
+    }
+    package var isLocked: Bool { activeRetention != nil || head.lock.legalHold == .on }
 
-    init(_ client: S3Client, bucket: String, listed: SourceVersion) async throws {
+    package init(_ client: S3Client, bucket: String, listed: SourceVersion) async throws {
         try await self.init(client, bucket: bucket, key: listed.key, version: listed.id)
         // Only a listing has the milliseconds, but the object may have been replaced since.
         if listed.modifiedMilliseconds / 1000 == head.modifiedMilliseconds / 1000 {
@@ -69,7 +71,7 @@ struct SourceObject: Sendable {
     }
 
     /// Looks it up again, because no checksum covers its metadata, tags, time, lock and encryption.
-    func confirm() async throws {
+    package func confirm() async throws {
         let again = try await SourceObject(client, bucket: name.bucket, key: name.key, version: name.version)
         // Some servers count `Expires` from the time of the request.
         guard again.headers.filter({ $0.key != "expires" }) == headers.filter({ $0.key != "expires" }),
@@ -87,7 +89,7 @@ struct SourceObject: Sendable {
     }
 
     /// A server silently leaves a lock out of its headers if the caller may not see it. Only asking for it tells.
-    func requireVisibleLock() async throws {
+    package func requireVisibleLock() async throws {
         for (name, isKnown) in [("retention", head.lock.retention != nil), ("legal-hold", head.lock.legalHold != .unset)]
         where !isKnown {
             var asking = request
@@ -113,7 +115,7 @@ struct SourceObject: Sendable {
     }
 
     /// The newest version; nil: the server says that there is none.
-    static func find(_ client: S3Client, bucket: String, key: ObjectKey) async throws -> SourceObject? {
+    package static func find(_ client: S3Client, bucket: String, key: ObjectKey) async throws -> SourceObject? {
         // Rights and deletions are those of the key that was asked for, so no other one must answer for it.
         if key.mayNameAnother, try await !client.lists(key, in: bucket) { return nil }
         do { return try await SourceObject(client, bucket: bucket, key: key, version: nil) } catch let error as MigrationError
@@ -123,7 +125,7 @@ struct SourceObject: Sendable {
         }
     }
 
-    func attributes() throws -> StoredAttributes {
+    package func attributes() throws -> StoredAttributes {
         do throws(S3Error) {
             return try StoredAttributes(HTTPHeaders(headers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }))
         } catch {
@@ -145,7 +147,7 @@ struct SourceObject: Sendable {
     }
 
     /// Reads all of it, or of the range.
-    func md5(of range: Range<UInt64>? = nil) async throws -> EntityTag {
+    package func md5(of range: Range<UInt64>? = nil) async throws -> EntityTag {
         let all = try await bytes(range ?? 0..<size)
         while try await all.next() != nil {}
         return await all.md5
@@ -154,7 +156,8 @@ struct SourceObject: Sendable {
     /// Copies it in the parts that it was uploaded in, so that the copy has the same ETag. With wrong bytes it never appears.
     /// A locked copy cannot be taken back, so without a checksum its bytes must come the same way twice.
     /// - Returns: whether the source has a checksum to compare with.
-    func copy<Target: CopyTarget>(to target: Target, progress: @escaping @Sendable (Int) -> Void = { _ in }) async throws
+    package func copy<Target: CopyTarget>(to target: Target, progress: @escaping @Sendable (Int) -> Void = { _ in })
+        async throws
         -> Bool
     {
         _ = try attributes()
@@ -262,7 +265,7 @@ extension ObjectKey {
 }
 
 /// Where one version is copied to: our S3 endpoint, or the engine.
-protocol CopyTarget: Sendable {
+package protocol CopyTarget: Sendable {
     associatedtype Upload: Sendable
     associatedtype Part: Sendable
 

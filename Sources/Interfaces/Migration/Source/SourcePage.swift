@@ -12,9 +12,9 @@ package struct SourceVersion: Hashable, Sendable {
     package let id: String?
     package let isDeleteMarker: Bool
     var isLatest: Bool
-    let etag: EntityTag
-    let size: UInt64
-    let modifiedMilliseconds: UInt64
+    package let etag: EntityTag
+    package let size: UInt64
+    package let modifiedMilliseconds: UInt64
 
     /// Tells it from the key's other versions, in a few bytes. The id alone does not, because the version `null` can be replaced.
     var fingerprint: String {
@@ -22,7 +22,7 @@ package struct SourceVersion: Hashable, Sendable {
     }
 
     /// The newest version of a key that no listing has.
-    init(key: ObjectKey, head: SourceHead) {
+    package init(key: ObjectKey, head: SourceHead) {
         (self.key, id, isDeleteMarker, isLatest) = (key, nil, false, true)
         (etag, size, modifiedMilliseconds) = (head.etag, head.size, head.modifiedMilliseconds)
     }
@@ -45,7 +45,7 @@ package struct SourcePage: Sendable {
     package let versions: [SourceVersion]
     let prefixes: [[UInt8]]
     /// The parameters that ask for the next page; nil: this is the last one.
-    let next: [String: String?]?
+    package let next: [String: String?]?
 
     package init(_ document: XMLElement, isInOrder: Bool = false) throws {
         let isEncoded = document.value("EncodingType") == "url"
@@ -108,18 +108,20 @@ package struct SourceBucketPage: Sendable {
 
 extension EntityTag {
     /// A tag that cannot be an MD5 is stood for by its hash.
-    init(ofSource text: String) {
+    package init(ofSource text: String) {
         let tag = EntityTag(unquoted: text.filter { $0 != "\"" }).flatMap { $0.isLong ? nil : $0 }
         self = tag ?? EntityTag(md5: Array(Insecure.MD5.hash(data: Array(text.utf8))))
     }
 
-    var digest: [UInt8] { [high, low].flatMap { word in (0..<8).map { UInt8(truncatingIfNeeded: word >> (56 - 8 * $0)) } } }
+    package var digest: [UInt8] {
+        [high, low].flatMap { word in (0..<8).map { UInt8(truncatingIfNeeded: word >> (56 - 8 * $0)) } }
+    }
 }
 
 extension [UInt8] {
-    var text: String { String(decoding: self, as: UTF8.self) }
+    package var text: String { String(decoding: self, as: UTF8.self) }
 }
 
 extension XMLElement {
-    func all(_ name: String) -> [XMLElement] { children.filter { $0.name == name } }
+    package func all(_ name: String) -> [XMLElement] { children.filter { $0.name == name } }
 }

@@ -3,6 +3,7 @@ import AdminDocuments
 import ArgumentParser
 import Foundation
 import Migration
+import MigrationCopy
 import S3Requests
 import SavedFiles
 

@@ -1,5 +1,6 @@
 import Foundation
 import MetadataState
+import Migration
 import S3Requests
 import Synchronization
 import TextFormats

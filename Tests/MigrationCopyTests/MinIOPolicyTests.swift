@@ -1,5 +1,6 @@
 import AccessPolicy
 import Migration
+import MigrationCopy
 import Testing
 
 /// Translations are put to our own evaluator. `check_minio_policies.py` asks a real MinIO the same kind of questions.

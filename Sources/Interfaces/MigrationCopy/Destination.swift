@@ -1,6 +1,7 @@
 import Authorization
 import Foundation
 import MetadataState
+import Migration
 import NIOHTTP1
 import S3Requests
 import Synchronization
@@ -141,9 +142,5 @@ extension MigrationError {
     var isFromOlderRelease: Bool {
         code == "NotImplemented" && description.contains("is not implemented")
             || status == 503 && description.contains("older release")
-    }
-
-    static func missingKey(_ keyID: String) -> MigrationError {
-        MigrationError("this service has no encryption key '\(keyID)': add a key of that name to its keyring or to Vault")
     }
 }

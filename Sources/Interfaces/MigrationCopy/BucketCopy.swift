@@ -1,4 +1,5 @@
 import MetadataState
+import Migration
 import NIOHTTP1
 package import S3Requests
 import Synchronization

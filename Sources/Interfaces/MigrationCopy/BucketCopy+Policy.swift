@@ -1,4 +1,5 @@
 import Foundation
+import Migration
 import NIOHTTP1
 import S3Requests
 import TextFormats

@@ -1,4 +1,5 @@
 import MetadataState
+import Migration
 import S3API
 import S3Requests
 

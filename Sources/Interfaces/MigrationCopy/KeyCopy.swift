@@ -1,4 +1,5 @@
 import MetadataState
+import Migration
 import S3Requests
 
 /// Brings one key up to date: adds the versions that are missing here, and the locks that have changed at the source.

@@ -1,4 +1,5 @@
 import MetadataState
+import Migration
 import S3Requests
 
 /// Brings the locks of existing copies up to date.

@@ -1,4 +1,5 @@
 import Foundation
+import Migration
 import S3Requests
 
 /// A policy in the syntax and with the meaning of AWS that allows nothing that the original did not allow in MinIO.

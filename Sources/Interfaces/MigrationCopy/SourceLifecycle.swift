@@ -1,5 +1,6 @@
 import Authorization
 package import MetadataState
+import Migration
 import NIOCore
 import S3API
 import TextFormats

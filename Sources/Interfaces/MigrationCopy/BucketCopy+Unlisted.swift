@@ -1,5 +1,6 @@
 import Foundation
 import MetadataState
+import Migration
 import NIOHTTP1
 import S3Requests
 import SavedFiles

@@ -1,4 +1,5 @@
 import Foundation
+import Migration
 import S3Requests
 
 /// A policy document as MinIO writes it. It has the syntax of AWS and another meaning, so it is translated and never copied.

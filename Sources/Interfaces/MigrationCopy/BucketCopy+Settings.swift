@@ -1,3 +1,4 @@
+import Migration
 import NIOHTTP1
 import S3Requests
 import TextFormats

@@ -1,3 +1,4 @@
+import Migration
 import S3Requests
 
 /// One key of a condition in MinIO, with its operator and values.

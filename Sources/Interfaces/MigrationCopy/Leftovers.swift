@@ -1,4 +1,5 @@
 import MetadataState
+import Migration
 import NIOHTTP1
 import S3Requests
 

@@ -1,3 +1,4 @@
+import Migration
 import NIOHTTP1
 import S3API
 package import S3Requests

@@ -1,5 +1,6 @@
 import CInflate
 import Checksum
+import Migration
 import S3Requests
 
 /// A small zip file in memory, without encryption or Zip64. Its errors are to be read after a file's name.

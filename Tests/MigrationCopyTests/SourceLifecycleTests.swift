@@ -1,5 +1,5 @@
 import MetadataState
-import Migration
+import MigrationCopy
 import Testing
 
 @Suite("Lifecycle rules of other servers")
