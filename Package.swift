@@ -51,8 +51,8 @@ let package = Package(
 
         module("Sources/Storage/BodyIdentity", ["Checksum"]),
         .systemLibrary(name: "CRocksDB", path: "Sources/Storage/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-        module("Sources/Storage/CRocksDBLogger", ["CChecksum"]),
-        module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBLogger"]),
+        module("Sources/Storage/CRocksDBExtensions", ["CChecksum"]),
+        module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBExtensions"]),
         module("Sources/Storage/Maintenance", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState"]),
         module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
         module(
@@ -438,8 +438,8 @@ for target in package.targets {
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
 
-// Only CRocksDBLogger reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
-for target in package.targets where target.name == "CRocksDBLogger" {
+// Only CRocksDBExtensions reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
+for target in package.targets where target.name == "CRocksDBExtensions" {
     let prefix = Context.environment["RUSTFS_ROCKSDB_PREFIX"] ?? ""
     let root = prefix.isEmpty ? "/usr" : prefix
     let folders = ["lib", "lib64", "lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu"].map { "\(root)/\($0)" }
@@ -480,7 +480,7 @@ for target in package.targets where target.name == "rustfs-metadata" {
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
 where ![.system, .plugin].contains(target.type)
-    && !["CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CRocksDBLogger"].contains(target.name)
+    && !["CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CRocksDBExtensions"].contains(target.name)
 {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [

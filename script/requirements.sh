@@ -41,7 +41,7 @@ rocksdb_version() {
     sed -En 's/^#define ROCKSDB_(MAJOR|MINOR|PATCH) +//p' "$1/include/rocksdb/version.h" | paste -sd .
 }
 
-# linked_rocksdb PROGRAM: prints the version that CRocksDBLogger/version.cpp has recorded in it.
+# linked_rocksdb PROGRAM: prints the version that CRocksDBExtensions/version.cpp has recorded in it.
 linked_rocksdb() { readelf --string-dump .comment "$1" | sed -n 's/.* RocksDB //p'; }
 
 require_rocksdb() {

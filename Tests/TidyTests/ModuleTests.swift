@@ -118,7 +118,7 @@ struct ModuleTests {
         // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB.
         let untested: Set = [
             "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CRocksDB",
-            "CRocksDBLogger",
+            "CRocksDBExtensions",
             "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin", "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })

@@ -1,5 +1,5 @@
 // The part of RocksDB's C interface that Swift calls. If this included <rocksdb/c.h>, every module above KeyValueStore would need
-// RocksDB's include path, even those of the library's users. CRocksDBLogger/version.cpp checks it against the real header.
+// RocksDB's include path, even those of the library's users. CRocksDBExtensions/version.cpp checks it against the real header.
 #include <stddef.h>
 #include <stdint.h>
 

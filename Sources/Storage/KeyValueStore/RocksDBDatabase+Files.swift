@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 import Synchronization
 
 /// What `RocksDBReclaimer` asks of the database. Families are given by their index.

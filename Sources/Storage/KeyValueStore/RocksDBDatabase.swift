@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 import Synchronization
 
 /// An open RocksDB and what belongs to it; closed when the last reference goes.

@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 
 extension KeyValueStoreError {
     /// Classifies a message of RocksDB: the C interface hands out its status as text only, "Code: [subcode: ]what: where".

@@ -1,4 +1,4 @@
-import CRocksDBLogger
+import CRocksDBExtensions
 
 /// Something that RocksDB complains of.
 package struct RocksDBLogLine: Sendable {

@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 import Glibc
 
 /// RocksDB's option objects for one store. They outlive the open call because statistics read the cache.

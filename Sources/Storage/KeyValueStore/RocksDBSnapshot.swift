@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 
 /// A consistent view of a `RocksDBStore`.
 ///

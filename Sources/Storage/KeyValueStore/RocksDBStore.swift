@@ -1,5 +1,5 @@
 import CRocksDB
-import CRocksDBLogger
+import CRocksDBExtensions
 import Synchronization
 
 /// The key-value store on disk: RocksDB by its C interface.

@@ -1,6 +1,6 @@
 /// Reads the file SYNCED, which says how much of each write-ahead log and manifest has reached the disk (docs/formats/metadata.md).
 ///
-/// RocksDB takes whatever is left of these files for all that was ever written. `CRocksDBLogger/synced_lengths.h` writes the file.
+/// RocksDB takes whatever is left of these files for all that was ever written. `CRocksDBExtensions/synced_lengths.h` writes the file.
 enum RocksDBSyncedLengths {
     private static var byteCount: Int { 512 }
     private static var manifestPrefix: String { "MANIFEST-" }

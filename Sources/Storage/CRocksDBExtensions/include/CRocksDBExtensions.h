@@ -1,5 +1,5 @@
-#ifndef CROCKSDBLOGGER_H
-#define CROCKSDBLOGGER_H
+#ifndef CROCKSDBEXTENSIONS_H
+#define CROCKSDBEXTENSIONS_H
 
 #include <stddef.h>
 #include <stdint.h>

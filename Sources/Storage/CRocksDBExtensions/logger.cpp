@@ -1,6 +1,6 @@
 // A logger of RocksDB that writes no file. RocksDB's own is a file in the directory of the store: on a full disk its second line trips an
 // assertion, where the library is built with them (Debian's is).
-#include "CRocksDBLogger.h"
+#include "CRocksDBExtensions.h"
 
 #include <rocksdb/c.h>
 #include <rocksdb/env.h>
