@@ -30,7 +30,8 @@ struct SavedTextTests {
 
     @Test("A byte that is not UTF-8 is refused with its place")
     func latin1() {
-        let problem = #expect(throws: SavedFile.Problem.self) { try SavedFile(bytes: Array("é\r\nü: ".utf8) + [0xE4, 0x0A]).text() }
+        let file = SavedFile(bytes: Array("é\r\nü: ".utf8) + [0xE4, 0x0A])
+        let problem = #expect(throws: SavedFile.Problem.self) { try file.text() }
         #expect(problem?.description == "is not UTF-8 text (line 2, column 4); save it as UTF-8")
     }
 

@@ -16,7 +16,8 @@ struct NodeExport {
     func progress(lostFrom start: Int = 0, seconds: Int = 60) async throws(AdminFailure) -> SnapshotExportDocument {
         let page = start == 0 ? "" : "\(id == nil ? "?" : "&")lost_from=\(start)"
         do throws(AdminFailure) {
-            let export = try await AdminClient.decode(SnapshotExportDocument.self, node.ask(.GET, target + page, seconds: seconds))
+            let bytes = try await node.ask(.GET, target + page, seconds: seconds)
+            let export = try AdminClient.decode(SnapshotExportDocument.self, bytes)
             if export.exportId == id, id != nil || matches(export) { return export }
         } catch { if error.document.code != "NoSnapshot" { throw error } }
         throw .unknown("The node has restarted or begun other snapshots, and no longer reports on \(location).")
