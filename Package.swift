@@ -30,16 +30,17 @@ let package = Package(
         module("Sources/Base/AccessLog", ["Addresses", "RequestLog", "SavedFiles", "WebRequests", "NIOCore", "NIOHTTP1"]),
         module("Sources/Base/Addresses", ["NIOCore"]),
         module("Sources/Base/CChecksum"),
+        .systemLibrary(name: "CMemoryFile", path: "Sources/Base/CMemoryFile"),
         module("Sources/Base/Checksum", ["CChecksum"]),
         module("Sources/Base/ConnectionFailures", ["NIOCore", "NIOPosix"]),
         module("Sources/Base/Fairness", ["RequestLog", "NIOCore"]),
         module("Sources/Base/FileAccess"),
         module("Sources/Base/NameLookup", ["NIOCore", "NIOPosix"]),
         module("Sources/Base/RequestLog", ["Telemetry", "TextFormats", "Logging", "NIOCore"]),
-        module("Sources/Base/SavedFiles", ["TextFormats", "NIOSSL"]),
+        module("Sources/Base/SavedFiles", ["CMemoryFile", "TextFormats", "NIOSSL"]),
         module("Sources/Base/ServerSettings", ["Addresses", "SavedFiles", "TextFormats", "Yams"]),
         module("Sources/Base/TLSCertificates", ["SavedFiles", "TextFormats", "Logging", "NIOSSL"]),
-        module("Sources/Base/Telemetry", ["CoreMetrics", "Logging"]),
+        module("Sources/Base/Telemetry", ["TextFormats", "CoreMetrics", "Logging"]),
         module("Sources/Base/TextFormats"),
         module(
             "Sources/Base/WebRequests",
@@ -50,8 +51,8 @@ let package = Package(
 
         module("Sources/Storage/BodyIdentity", ["Checksum"]),
         .systemLibrary(name: "CRocksDB", path: "Sources/Storage/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-        module("Sources/Storage/CRocksDBLogger", ["CChecksum"]),
-        module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBLogger"]),
+        module("Sources/Storage/CRocksDBExtensions", ["CChecksum"]),
+        module("Sources/Storage/KeyValueStore", ["CRocksDB", "CRocksDBExtensions"]),
         module("Sources/Storage/Maintenance", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState"]),
         module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
         module(
@@ -76,7 +77,7 @@ let package = Package(
             "Sources/Engine/Backup",
             [
                 "BodyIdentity", "Checksum", "Engines", "FileAccess", "KeyValueStore", "Maintenance", "MetadataState",
-                "ObjectDataStore", "Logging", "NIOCore", "NIOPosix",
+                "ObjectDataStore", "TextFormats", "Logging", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Engine/BodyReplication",
@@ -167,9 +168,14 @@ let package = Package(
         module(
             "Sources/Interfaces/Migration",
             [
-                "Authorization", "BodyIdentity", "CInflate", "Checksum", "Encryption", "Engines", "HTTP1Server",
-                "MetadataState", "RequestLog", "S3API", "S3Requests", "SavedFiles", "SharedOperations", "TextFormats", "Crypto",
-                "Logging", "NIOCore", "NIOHTTP1",
+                "Authorization", "BodyIdentity", "Encryption", "Engines", "HTTP1Server", "MetadataState", "RequestLog", "S3API",
+                "S3Requests", "SharedOperations", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1",
+            ]),
+        module(
+            "Sources/Interfaces/MigrationCopy",
+            [
+                "Authorization", "CInflate", "Checksum", "MetadataState", "Migration", "S3API", "S3Requests", "SavedFiles",
+                "SharedOperations", "TextFormats", "Crypto", "NIOCore", "NIOHTTP1",
             ]),
         module(
             "Sources/Interfaces/Notifications",
@@ -207,13 +213,13 @@ let package = Package(
             "Sources/Programs/SnapshotLocations",
             [
                 "Addresses", "Backup", "Engines", "FileAccess", "KeyManagement", "KeyValueStore", "MetadataState", "S3Requests",
-                "ServerSettings", "Telemetry", "ArgumentParser", "Crypto", "NIOCore",
+                "ServerSettings", "Telemetry", "TextFormats", "ArgumentParser", "Crypto", "NIOCore",
             ]),
         program(
             "Sources/Programs/rustfs-admin",
             [
                 "AccessPolicy", "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration",
-                "ProgramMain", "S3Requests", "SavedFiles",
+                "MigrationCopy", "ProgramMain", "S3Requests", "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
             ]),
@@ -228,7 +234,7 @@ let package = Package(
                 "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
                 "WebConsole",
                 "ArgumentParser", "Logging",
-                "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "ServiceLifecycle", "UnixSignals",
+                "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "UnixSignals",
             ]),
         program("Sources/Programs/rustfs-simulate", ["SimulationKit", "ArgumentParser"]),
 
@@ -319,7 +325,8 @@ let package = Package(
                 "BodyIdentity", "Checksum", "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "RandomTestKit",
                 "Crypto", "NIOCore",
             ]),
-        tests("Tests/MigrationTests", ["AccessPolicy", "MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
+        tests("Tests/MigrationCopyTests", ["AccessPolicy", "MetadataState", "Migration", "MigrationCopy"]),
+        tests("Tests/MigrationTests", ["MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
         tests(
             "Tests/NotificationsTests",
@@ -401,7 +408,7 @@ func products() -> [String: [String]] {
         "swift-nio-http2": ["NIOHPACK", "NIOHTTP2"],
         "swift-nio-ssl": ["NIOSSL"],
         "swift-protobuf": ["SwiftProtobuf"],
-        "swift-service-lifecycle": ["ServiceLifecycle", "UnixSignals"],
+        "swift-service-lifecycle": ["UnixSignals"],
     ]
 }
 
@@ -432,8 +439,8 @@ for target in package.targets {
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
 
-// Only CRocksDBLogger reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
-for target in package.targets where target.name == "CRocksDBLogger" {
+// Only CRocksDBExtensions reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
+for target in package.targets where target.name == "CRocksDBExtensions" {
     let prefix = Context.environment["RUSTFS_ROCKSDB_PREFIX"] ?? ""
     let root = prefix.isEmpty ? "/usr" : prefix
     let folders = ["lib", "lib64", "lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu"].map { "\(root)/\($0)" }
@@ -474,7 +481,7 @@ for target in package.targets where target.name == "rustfs-metadata" {
 // One loop, so that no target can differ: Swift 6 mode, the upcoming features, and warnings as errors.
 for target in package.targets
 where ![.system, .plugin].contains(target.type)
-    && !["CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CRocksDBLogger"].contains(target.name)
+    && !["CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CRocksDBExtensions"].contains(target.name)
 {
     target.swiftSettings =
         (target.swiftSettings ?? []) + [
@@ -492,6 +499,10 @@ where ![.system, .plugin].contains(target.type)
     if target.type != .test { target.swiftSettings?.append(.strictMemorySafety()) }
     // Optimizing most tests would take longer than it saves, and the code that they test is optimized anyway. These process many bytes.
     let optimized = ["KeyValueStoreTests", "ObjectDataStoreTests", "RaftStorageTests"]
+    // No S3 or gRPC request runs their code. They must stay out of the library, whose users cannot take unsafe flags.
+    if ["AdminDocuments", "Doctor", "ServerSettings"].contains(target.name) {
+        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+    }
     if target.type == .test, !optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
 }
 

@@ -15,7 +15,7 @@ extension ServedEngine {
         guard aliases.count > 1 else { return nil }
         // Three quarters of the bodies that a peer receives from one node at a time.
         let bodyCountMax = leaderLink == nil ? Int.max : 768
-        let (reading, bodies) = (readThreads, outside.local)
+        let (reading, bodies) = (readThreads, outside.ownFiles)
         let turns = AccountTurns(
             gate, settings, weights: gates.weights, aliases: aliases, coreCount: System.coreCount, bodyCountMax: bodyCountMax
         ) {
