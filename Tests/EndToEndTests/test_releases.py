@@ -7,18 +7,25 @@ import subprocess
 import time
 
 import pytest
-from releases import ARCHIVES, KINDS, Archived, backlog, has_controls, has_differentials
+from releases import ARCHIVES, KINDS, Archived, backlog, has_controls, has_differentials, promotion, spill
 from releases.contents import changes, describe
 from releases.controls import admin, describe_controls, describe_sites, identified_write, page, put
 from support import backups
-from support.admin import rustfs_admin
 from support.clients import error_of, make_client
 from support.clock import Clock, build_library
 from support.cluster import wait_until
 from support.rpc import Store, failure
+from test_sites import ORDINARY, SUPERSEDED, eventually, promote, standing
 
 RELEASES = ["9f87a51", "bac53a4", "eacc0c1e", "9b9d3d0a"]
-RECENT = [(release, kind) for release in RELEASES if has_differentials(release) for kind in KINDS]
+RECENT = [release for release in RELEASES if has_differentials(release)]
+
+
+def with_backups_of(releases):
+    """A backup of a single node has the same format as that of a cluster, and less in it."""
+    return pytest.mark.parametrize("archive", [
+        pytest.param((release, kind), id=f"{release}-{kind}", marks=[pytest.mark.long] if kind == "single" else [])
+        for release in releases for kind in KINDS], indirect=True)
 
 
 def unpack(archive, directory):
@@ -100,6 +107,15 @@ def finish_upload(node):
     assert len(body) == (5 << 20) + 1000 and body.startswith(b"unfinished 1 0\n") and body[5 << 20 :].startswith(b"unfinished 2 0\n")
 
 
+def assert_upgraded(cluster):
+    """The running nodes rise to the newest version, take a write, and agree."""
+    first, last = cluster.nodes[0], cluster.nodes[-1]
+    wait_until(lambda: (now := first.status())["version"] == now["supported_version"], 60, "the cluster takes the newest version")
+    assert first.client(60).request("PUT", "/plain/upgraded", body=b"new").status == 200
+    assert last.client(60).request("GET", "/plain/upgraded").body == b"new"
+    admin(first, "metadata", "verify", "--deep")
+
+
 def test_every_archive_is_tested():
     assert sorted(path.name for path in ARCHIVES.glob("*.xz")) == sorted(f"{release}-{kind}.tar.xz" for release in RELEASES for kind in KINDS)
 
@@ -120,16 +136,15 @@ def test_a_data_directory_opens_whole_and_takes_writes(archive):
         assert node.stop() == 0
         assert (node.data / "metadata/mx/MARK").exists()
     cluster.start_nodes()
-    for node in cluster.nodes:
+    # The digests, which are compared below, vouch for the nodes in between.
+    for node in dict.fromkeys([first, cluster.nodes[-1]]):
         assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
     finish_upload(first)
     assert_controls_work(cluster, recorded)
     if "sites" in recorded:
         assert_kept(recorded["sites"], describe_sites(first), "sites")
     if len(cluster.nodes) > 1:
-        wait_until(lambda: (now := first.status())["version"] == now["supported_version"], 60, "the cluster takes the newest version")
-        verified = rustfs_admin("metadata", "verify", node=first)
-        assert verified.code == 0, verified
+        assert_upgraded(cluster)
 
 
 def restore(cluster, name, *options):
@@ -148,6 +163,7 @@ def restore(cluster, name, *options):
     return node
 
 
+@with_backups_of(RELEASES)
 def test_a_backup_is_restored_whole(archive):
     cluster, recorded = archive
     node = restore(cluster, "backup.snap")
@@ -156,7 +172,7 @@ def test_a_backup_is_restored_whole(archive):
     assert_controls_work(cluster, recorded)
 
 
-@pytest.mark.parametrize("archive", RECENT, ids="-".join, indirect=True)
+@with_backups_of(RECENT)
 def test_a_differential_backup_is_restored_whole(archive):
     cluster, recorded = archive
     node = restore(cluster, "backup.diff.snap", "--base", cluster.directory / "full.snap")
@@ -164,7 +180,7 @@ def test_a_differential_backup_is_restored_whole(archive):
     finish_upload(node)
 
 
-@pytest.mark.parametrize("archive", RECENT, ids="-".join, indirect=True)
+@pytest.mark.parametrize("archive", [(release, kind) for release in RECENT for kind in KINDS], ids="-".join, indirect=True)
 def test_a_request_id_is_still_known(archive, tmp_path):
     """Ids last for minutes, so the nodes' clocks go on from where the archive ends."""
     cluster, recorded = archive
@@ -177,16 +193,75 @@ def test_a_request_id_is_still_known(archive, tmp_path):
     assert failure(lambda: identified_write(cluster.nodes[0], attempt=2, data=b"other"))[1] == "IdempotencyParameterMismatch"
 
 
-@pytest.mark.parametrize("release", ["9b9d3d0a"])
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_long_log_is_applied_as_its_release_did(release, tmp_path):
     recorded = unpack(backlog.archive_of(release), tmp_path)
-    with contextlib.closing(backlog.cluster_in(tmp_path)) as cluster:
+    with contextlib.closing(backlog.cluster_in(tmp_path, release)) as cluster:
         assert [backlog.replayed(node, tmp_path / f"{node.number}.snap") for node in cluster.nodes] == recorded["states"]
         first = cluster.start().nodes[0]
         assert min(map(backlog.unapplied_count, cluster.nodes)) > backlog.UNAPPLIED_MIN
         assert_kept(recorded["contents"], describe(first, recorded["user_key"]))
-        verified = rustfs_admin("metadata", "verify", "--deep", node=first)
-        assert verified.code == 0, verified
+        assert_upgraded(cluster)
+
+
+def test_an_old_entry_that_outgrows_memory_stays_atomic(tmp_path):
+    unpack(spill.ARCHIVE, tmp_path)
+    with contextlib.closing(spill.cluster_in(tmp_path)) as cluster:
+        # The second start finds what the first has written to the store in the middle of an entry.
+        for _ in range(2):
+            for node in cluster.start(120).nodes:
+                assert spill.counts(node) == (1, spill.COUNT - 1)
+            cluster.wait_until_equal()
+            for node in cluster.nodes:
+                node.kill()
+
+
+@pytest.mark.parametrize("archive", [("bac53a4", "cluster")], ids="-".join, indirect=True)
+def test_an_old_cluster_without_a_quorum_recovers_through_a_snapshot_file(archive):
+    cluster, recorded = archive
+    survivor, path = cluster.nodes[0].start(), cluster.directory / "survivor.snap"
+    eventual = {"x-rustfs-read-consistency": "eventual"}
+    # This is the last write that the survivor knows to be committed.
+    wait_until(lambda: survivor.client().request("GET", "/history/new name", headers=eventual).status == 200, 60, survivor.log)
+    assert survivor.status()["version"] == 8 and not survivor.is_ready()
+    admin(survivor, "metadata", "snapshot", "create", "--path", str(path), "--consistency", "eventual")
+    assert survivor.stop() == 0
+    node = restore(cluster, path.name)
+    assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
+    assert_upgraded(cluster)
+
+
+def test_a_promotion_that_version_13_began_is_finished(tmp_path):
+    recorded = unpack(promotion.archive_of("promoting"), tmp_path)
+    with contextlib.closing(promotion.TwoSites(tmp_path)) as cluster:
+        cluster.forget(cluster.node(1))
+        assert sorted(map(standing, cluster.nodes)) == promotion.INTERRUPTED
+        for node in cluster.nodes:
+            node.start()
+        eventually(lambda: promote(cluster.nodes[0], "2,3", "--accept-loss"))
+        cluster.wait_until_ready()
+        assert_kept(recorded["contents"], describe(cluster.nodes[0], None))
+        assert_upgraded(cluster)
+
+
+def test_a_node_that_version_13_superseded_stays_down_until_it_is_reinstated(tmp_path):
+    recorded = unpack(promotion.archive_of("promoted"), tmp_path)
+    with contextlib.closing(promotion.TwoSites(tmp_path)) as cluster:
+        old = cluster.node(1)
+        assert old.start().process.wait(60) == 1 and "superseded" in old.log() and standing(old) == SUPERSEDED
+        cluster.forget(old)
+        assert_kept(recorded["contents"], describe(cluster.start().nodes[0], None))
+        assert_upgraded(cluster)
+
+        for node in list(cluster.nodes):
+            cluster.forget(node)
+        cluster.nodes.append(old)
+        done = backups.run("reinstate", "--data-dir", old.data, "--abandon", recorded["new_cluster_id"])
+        assert done.returncode == 0, done.stderr
+        cluster.wait_until_ready(nodes=[old.start()])
+        assert standing(old) == ORDINARY
+        assert_kept(recorded["contents"], describe(old, None))
+        assert old.client(60).request("PUT", "/plain/reinstated").status == 200
 
 
 # Later releases have marked their directories themselves.

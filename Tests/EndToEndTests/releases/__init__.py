@@ -2,7 +2,8 @@
 
 Each archive holds `node-N/data` for each node, `backup.snap`, and `contents.json`: what the release itself answered about its data.
 From eacc0c1e on, it also holds `keyring`, the keys of the outside store in `store`, and the join `token` of a standby node.
-From 9b9d3d0a on, it holds the self-contained `full.snap` and the differential `backup.diff.snap` too. `backlog.py` writes a long log.
+From 9b9d3d0a on, it holds the self-contained `full.snap` and the differential `backup.diff.snap` too.
+`backlog.py`, `flood.py`, `spill.py` and `promotion.py` write the archives in `logs`.
 The archives are never written again. To add those of a release, build it, and run this in `Tests/EndToEndTests`:
 
     RUSTFS_TEST_STORE=http://ACCESS_KEY:SECRET_KEY@HOST:PORT RUSTFS_BINARY=/path/to/its/rustfs-metadata python -m releases COMMIT

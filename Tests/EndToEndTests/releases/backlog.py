@@ -1,6 +1,7 @@
 """The directories of three nodes that were killed with thousands of entries in their logs that their stores did not have yet.
 
-`contents.json` has the index and the digest that the release itself reached by applying those entries. To add a release:
+`contents.json` has the index and the digest that the release itself reached by applying those entries. Many of the entries would
+lead to another digest under the rules of a later release. To add a release:
 
     RUSTFS_BINARY=/path/to/its/rustfs-metadata python -m releases.backlog COMMIT
 """
@@ -9,19 +10,20 @@ import contextlib
 import json
 import pathlib
 import re
+import shutil
 import sys
 import tempfile
 from typing import Any
 
 from support import backups
-from support.clients import make_client
-from support.cluster import Cluster, Node
-from support.rpc import Store
+from support.clients import make_client, make_user
+from support.cluster import Cluster, Node, wait_until
+from support.rpc import Store, messages
 
-from releases import ARCHIVES, SECRET, WEBHOOK, pack
+from releases import ARCHIVES, SECRET, WEBHOOK, has_controls, has_users, pack
 from releases.__main__ import write_access, write_objects
-from releases.contents import describe
-from releases.controls import write_leased, write_locked
+from releases.contents import describe, s3_client
+from releases.controls import admin, page, write_leased, write_locked
 
 ROUNDS = 250
 UNAPPLIED_MIN = 2500
@@ -31,8 +33,9 @@ def archive_of(release: str) -> pathlib.Path:
     return ARCHIVES / "logs" / f"{release}-backlog.tar.xz"
 
 
-def cluster_in(directory: pathlib.Path) -> Cluster:
-    cluster = Cluster(directory, 3, security={"secret": SECRET}, extra=WEBHOOK)
+def cluster_in(directory: pathlib.Path, release: str) -> Cluster:
+    options = {"security": {"secret": SECRET}, "extra": WEBHOOK} if has_users(release) else {"security": {}}
+    cluster = Cluster(directory, 3, **options)
     cluster.outer_ports = [19523, 19524, 19525]
     for node, port in zip(cluster.nodes, cluster.outer_ports, strict=True):
         node.peer_port = port
@@ -54,20 +57,25 @@ def unapplied_count(node: Node) -> int:
     return int(re.search(r"\blog=(\d+)", line)[1]) - int(re.search(r"\bapplied=(\d+)", line)[1])
 
 
-def churn(node: Node) -> None:
+def churn(node: Node, release: str) -> None:
     """Overwrites, renames and deletes a few keys again and again, with each kind of versioning."""
-    s3, store = make_client(node), Store(node.grpc_address)
+    s3, store = s3_client(node), Store(node.grpc_address)
     for bucket in ("unversioned", "versioned", "suspended"):
         s3.create_bucket(Bucket=bucket)
-    rule = {"ID": "late", "Status": "Enabled", "Filter": {"Prefix": "trash/"}, "Expiration": {"Days": 90 * 365}}
-    s3.put_bucket_lifecycle_configuration(Bucket="unversioned", LifecycleConfiguration={"Rules": [rule]})
+    if has_controls(release):
+        rule = {"ID": "late", "Status": "Enabled", "Filter": {"Prefix": "trash/"}, "Expiration": {"Days": 90 * 365}}
+        s3.put_bucket_lifecycle_configuration(Bucket="unversioned", LifecycleConfiguration={"Rules": [rule]})
     s3.put_bucket_versioning(Bucket="versioned", VersioningConfiguration={"Status": "Enabled"})
     for number in range(ROUNDS):
         key, body = f"key-{number % 5}", str(number).encode()
         s3.put_object(Bucket="unversioned", Key=key, Body=body)
-        store.RenameObject(bucket="unversioned", key=key, new_key=f"trash/{key}")
+        if has_users(release):
+            store.RenameObject(bucket="unversioned", key=key, new_key=f"trash/{key}")
+            store.Commit(operations=[{"put": {"object": {"bucket": "unversioned", "key": name}, "data": body}} for name in "ab"])
+        else:
+            s3.copy_object(Bucket="unversioned", Key=f"trash/{key}", CopySource=f"unversioned/{key}")
+            s3.delete_objects(Bucket="unversioned", Delete={"Objects": [{"Key": key}, {"Key": "absent"}]})
         s3.put_object_tagging(Bucket="unversioned", Key=f"trash/{key}", Tagging={"TagSet": [{"Key": "round", "Value": str(number)}]})
-        store.Commit(operations=[{"put": {"object": {"bucket": "unversioned", "key": name}, "data": body}} for name in "ab"])
         versions = [s3.put_object(Bucket="versioned", Key=key, Body=body)["VersionId"] for _ in range(2)]
         versions.append(s3.delete_object(Bucket="versioned", Key=key)["VersionId"])
         if number % 50 == 0:
@@ -82,19 +90,63 @@ def churn(node: Node) -> None:
         s3.delete_object(Bucket="suspended", Key=f"key-{number % 3}")
 
 
+def drop_parts(node: Node) -> None:
+    """From version 14 on, an entry releases at most 64 parts, and leaves the rest to later ones."""
+    s3 = s3_client(node)
+    for key in ("aborted", "completed with one part"):
+        name = {"Bucket": "plain", "Key": key}
+        name["UploadId"] = s3.create_multipart_upload(**name)["UploadId"]
+        etags = [s3.upload_part(**name, PartNumber=number, Body=b"part")["ETag"] for number in range(1, 71)]
+        if key == "aborted":
+            s3.abort_multipart_upload(**name)
+        else:
+            s3.complete_multipart_upload(**name, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": etags[0]}]})
+
+
+def write_what_14_changed(node: Node) -> None:
+    """Version 14 counts a quota's metadata, lists many parts, records backdating, and limits where leases go and how many end at once."""
+    store, where = Store(node.grpc_address), {"bucket": "changed"}
+    store.CreateBucket(**where)
+    admin(node, "quota", "set", "--bucket", "changed", "--bytes", "1TiB")
+    store.PutObject(object={**where, "key": "backdated", "modified_ms": 1_580_608_922_000})
+    for key in ("renamed", "deleted"):
+        upload = store.CreateMultipartUpload(**where, key=key).upload
+        parts = [{"number": number, "etag": f"{number:032x}"} for number in range(1, 71)]
+        for part in parts:
+            external = {"description": f"{key} {part['number']}".encode(), "size": 5 << 20, "etag": part["etag"]}
+            store.UploadPart(iter([messages.UploadPartRequest(target={"upload": upload, "number": part["number"], "external": external})]))
+        store.CompleteMultipartUpload(upload=upload, parts=parts)
+    store.RenameObject(**where, key="renamed", new_key="in parts")
+    store.DeleteObject(**where, key="deleted")
+
+    store.PutObject(object={**where, "key": "held", "lease": store.GrantLease(ttl_ms=86_400_000).lease})
+    Store(node.grpc_address, make_user(node, "mover", {"Action": "s3:*"})).RenameObject(**where, key="held", new_key="moved by another")
+    leases = [store.GrantLease(ttl_ms=30_000).lease for _ in range(2)]
+    for lease in leases:
+        store.Commit(operations=[{"put": {"object": {**where, "key": f"{lease}/{number}", "lease": lease}}} for number in range(600)])
+    list(store.KeepAlive(iter([messages.KeepAliveRequest(leases=leases)])))
+    wait_until(lambda: not {str(each["id"]) for each in page(node, "/leases")["leases"]} & set(map(str, leases)), 120, "the leases expire")
+
+
 def write_archive(release: str, directory: pathlib.Path) -> None:
-    with contextlib.closing(cluster_in(directory)) as cluster:
+    with contextlib.closing(cluster_in(directory, release)) as cluster:
         node = cluster.start().nodes[0]
+        # A store flushes whenever it has space to reclaim. Putting these copies back undoes that, and the logs still have every entry.
+        stores = {each.data / "metadata/kv": shutil.copytree(each.data / "metadata/kv", each.directory / "kv") for each in cluster.nodes}
         write_objects(node)
-        write_locked(make_client(node))
-        write_leased(node)
-        recorded: dict[str, Any] = {"user_key": write_access(node)}
-        churn(node)
+        drop_parts(node)
+        if has_controls(release):
+            write_locked(make_client(node))
+            write_leased(node)
+            write_what_14_changed(node)
+        recorded: dict[str, Any] = {"user_key": write_access(node) if has_users(release) else None}
+        churn(node, release)
         recorded["contents"] = describe(node, recorded["user_key"])
-        cluster.wait_until_equal()
-        for each in cluster.nodes:
-            each.kill()
-        recorded["states"] = [replayed(each, directory / f"{each.number}.snap") for each in cluster.nodes]
+        index, digest = cluster.wait_until_equal()
+    for store, copy in stores.items():
+        shutil.rmtree(store)
+        copy.rename(store)
+    recorded["states"] = [{"index": index, "digest": digest} for _ in cluster.nodes]
     (directory / "contents.json").write_text(json.dumps(recorded, indent=1))
     pack(directory, archive_of(release), ["contents.json", *(f"node-{each.number}/data" for each in cluster.nodes)])
 
