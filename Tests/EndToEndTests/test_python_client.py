@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import datetime
 import io
 import itertools
 import os
@@ -24,8 +23,7 @@ from test_process import make_certificate, start_with_tls
 
 from rustfs_metadata import (  # isort: skip  (support.rpc has found it)
     Attributes, ChangeKind, ChangesExpired, Client, Eventual, ExternalBody, HistoryChanged, InvalidRequest, InvalidState, NotFound,
-    MultipartUpload, OutcomeUnknown, Part, Position, PreconditionFailed, Unauthenticated, Unavailable, Unsupported, Versioning,
-    WriteConsistency)
+    OutcomeUnknown, Part, Position, PreconditionFailed, Unauthenticated, Unavailable, Versioning, WriteConsistency)
 
 
 def connect(*servers, keys=USERS["root"], **options):
@@ -318,7 +316,7 @@ def test_a_closed_watch_ends(client, bucket):
 
 
 class Answering:
-    """A node without GetFeatures that answers each other call with a status of gRPC, and nothing of the service."""
+    """A node that answers each call but GetFeatures with a status of gRPC, and nothing of the service."""
 
     def __init__(self, status):
         self.calls = []
@@ -330,7 +328,7 @@ class Answering:
 
     def service(self, details):
         if details.method.endswith("/GetFeatures"):
-            return None
+            return grpc.unary_unary_rpc_method_handler(lambda *_: messages.GetFeaturesResponse(transaction_ends=True).SerializeToString())
         self.calls.append(details.method.rpartition("/")[2])
         return grpc.unary_unary_rpc_method_handler(lambda request, context: context.abort(self.status, "Connection reset by peer"))
 
@@ -338,7 +336,8 @@ class Answering:
 def test_what_may_have_been_done_is_not_repeated(server, client, bucket):
     lost = Answering(grpc.StatusCode.UNAVAILABLE)
     with pytest.raises(OutcomeUnknown, match="^The write may have been done: "), connect(lost, server) as astray:
-        astray.put_object(bucket, "k", b"x")
+        # It has no request id.
+        astray.put_object(bucket, "k", b"x", write=WriteConsistency.EVENTUAL)
     assert list(client.list_objects(bucket)) == []
     # Reads are repeated, and so is what never left.
     with connect(lost, server) as astray:
@@ -349,30 +348,6 @@ def test_what_may_have_been_done_is_not_repeated(server, client, bucket):
         astray.put_object(bucket, "k", b"x")
     assert lost.calls == ["PutObject", "GetBucket"]
     lost.server.stop(None)
-
-
-def test_an_older_node_gets_nothing_that_it_would_ignore():
-    old, upload, moment = Answering(grpc.StatusCode.UNAVAILABLE), MultipartUpload("b", "k", "1"), datetime.datetime(2020, 1, 1)
-    with connect(old) as client:
-        for call in (
-            lambda: client.put_object("b", "k", b"", if_revision=0),
-            lambda: client.put_object("b", "k", bytes(200_000), lease=1),
-            lambda: client.put_object("b", "k", b"", modified=moment, write=WriteConsistency.EVENTUAL),
-            lambda: client.set_object_tags("b", "k", {}, if_match="*"),
-            lambda: client.create_multipart_upload("b", "k", modified=moment),
-            lambda: client.upload_part(upload, 1, ExternalBody(b"far", 1, "ab" * 16)),
-            lambda: client.complete_multipart_upload(upload, [], lease=1),
-            lambda: client.list_objects("b", with_bodies=True),
-            lambda: client.watch("b", with_bodies=True),
-            lambda: client.keep_alive(1),
-            client.lease,
-        ):
-            with pytest.raises(Unsupported, match="cluster version 11"):
-                call()
-        with pytest.raises(Unsupported, match="if_revision"), client.transaction() as t:
-            t.check("b", "k", if_revision=1)
-    assert old.calls == []
-    old.server.stop(None)
 
 
 def test_nodes_die_during_a_watch_and_a_download(cluster):

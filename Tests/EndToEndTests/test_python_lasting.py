@@ -38,18 +38,18 @@ def stall(context):
 
 
 class Scripted:
-    """A node that answers each method with the given messages. The default for GetFeatures is that of cluster version 13."""
+    """A node that answers each method with the given messages."""
 
     def __init__(self, pool, address="127.0.0.1:0", **answers):
         self.calls, self.is_down = [], False
-        self.answers = {"GetFeatures": [m.GetFeaturesResponse(coordination=True)], "GetBucket": [m.GetBucketResponse()], **answers}
+        self.answers = {"GetFeatures": [m.GetFeaturesResponse(transaction_ends=True)], "GetBucket": [m.GetBucketResponse()], **answers}
         self.server = grpc.server(pool, [self])
         self.grpc_address = f"127.0.0.1:{self.server.add_insecure_port(address)}"
         self.server.start()
 
     def belong(self, cluster, members):
         named = [m.Member(node_id=id(each), endpoint=each.grpc_address) for each in members]
-        self.answers["GetFeatures"] = [m.GetFeaturesResponse(coordination=True, cluster_id=cluster, members=named, node_id=id(self))]
+        self.answers["GetFeatures"] = [m.GetFeaturesResponse(transaction_ends=True, cluster_id=cluster, members=named, node_id=id(self))]
 
     def service(self, details):
         name = details.method.rpartition("/")[2]
@@ -135,11 +135,11 @@ def test_a_client_returns_to_its_cluster_from_a_single_node(scripted, server, bu
     node.belong("7", [node])
     with connect(node, server, discover=False) as client:
         members = client._nodes.members
-        assert client._nodes.supports("coordination", 60)
+        assert client.supports_coordination(timeout=60)
         node.is_down = True
         assert client.get_bucket(bucket) and members.move_count == 1
         node.is_down = False
-        assert client._nodes.has("coordination", members.nodes[0], 60)
+        assert members.note_features(members.nodes[0], members.nodes[0].features(), float("inf"))
         assert members.current.cluster_id == "7"
 
 
@@ -415,7 +415,7 @@ def test_an_outage_does_not_split_a_transaction(scripted):
         changes = [m.Change(key=f"{index}.{offset}", position={"index": index, "offset": offset}) for index, offset in places]
         return m.WatchResponse(changes=changes, position=changes[-1].position, mid_transaction=is_open)
 
-    node = scripted(GetFeatures=[m.GetFeaturesResponse(transaction_ends=True)], Watch=[message((1, 0), (2, 0), is_open=True)])
+    node = scripted(Watch=[message((1, 0), (2, 0), is_open=True)])
     with connect(node) as client, client.watch("b") as watch:
         assert [change.key for change in next(watch.transactions())] == ["1.0"]
         node.answers["Watch"] = [message((2, 1), (3, 0), is_open=False)]
@@ -435,20 +435,29 @@ def test_answers_say_their_level(client, bucket):
         assert [each.consistency for each in (*answers, client.get_bucket(bucket, read=read))] == [level] * 4
 
 
-def test_an_older_cluster_is_not_asked_for_what_it_would_ignore(scripted):
-    old = scripted(Watch=[m.WatchResponse()])
+@pytest.mark.parametrize("features", [None, m.GetFeaturesResponse(coordination=True)], ids=["bac53a4", "eacc0c1e"])
+def test_a_server_before_1_0_0_gets_no_request(scripted, features):
+    old = scripted(GetFeatures=[features])
+    if not features:
+        del old.answers["GetFeatures"]
     with connect(old) as client:
-        for call in (lambda: client.list_objects("b", end_before="k"), client.watch("b").transactions):
-            with pytest.raises(r.Unsupported, match="cluster version 14"):
+        assert not client.supports_coordination()
+        for call in (
+            lambda: client.put_object("b", "k", b"", if_revision=0),
+            lambda: client.put_object("b", "k", bytes(200_000)),
+            lambda: client.put_object("b", "k", b"", write=r.WriteConsistency.EVENTUAL),
+            lambda: client.list_objects("b", end_before="k", read=r.Eventual()),
+            lambda: client.watch("b"),
+            lambda: client.keep_alive(1),
+            client.lease,
+        ):
+            with pytest.raises(r.Unsupported, match=r"1\.0\.0 or later"):
                 call()
-        with pytest.raises(r.Unsupported, match="check_empty"), client.transaction() as t:
-            t.check_empty("b", "d/")
-        assert client.get_bucket("b", read=r.Eventual()).consistency is None
-    assert set(old.calls) == {"GetFeatures", "Watch", "GetBucket"}
+    assert set(old.calls) == {"GetFeatures"}
 
 
 def test_a_weak_read_does_not_wait_for_features_that_need_a_quorum(scripted):
-    """They do below cluster version 11."""
+    """They do until the node has applied cluster version 14."""
     node = scripted()
     serve, held = node.service, grpc.unary_unary_rpc_method_handler(lambda _, context: stall(context))
     node.service = lambda details: held if details.method.endswith("/GetFeatures") else serve(details)

@@ -23,7 +23,7 @@ ALONE = 'mount --bind "$0/hosts" /etc/hosts; mount --bind "$0/resolv.conf" /etc/
 
 
 class Pod:
-    """Answers every call with an empty message, and never ends a keep-alive."""
+    """Answers every call but GetFeatures with an empty message, and never ends a keep-alive."""
 
     def __init__(self, address):
         self.server = grpc.server(ThreadPoolExecutor(4), [self])
@@ -33,7 +33,7 @@ class Pod:
 
     def service(self, details):
         def answer(requests, context):
-            yield b""
+            yield m.GetFeaturesResponse(transaction_ends=True).SerializeToString() if details.method.endswith("Features") else b""
             while details.method.endswith("KeepAlive") and context.is_active():
                 time.sleep(0.05)
 

@@ -12,14 +12,13 @@ use tokio::time::{sleep_until, timeout_at, Instant};
 
 use crate::body::Upload;
 use crate::cluster::{Claim, Stay};
-use crate::nodes::Feature;
 use crate::transport::{Call, Channel, Received};
 use crate::{Client, Credentials, Error, ErrorKind, Result};
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(50);
 /// The cluster remembers a request id long enough for a retry that begins within this time.
 const RETRY_WINDOW: Duration = Duration::from_secs(300);
-/// A new cluster has no features for its first moments.
+/// A new cluster of 1.0.0 has no features for its first moments.
 const FEATURE_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, PartialEq)]
@@ -36,22 +35,16 @@ pub(crate) struct Request {
     pub method: &'static str,
     pub mode: Mode,
     pub message: Bytes,
-    pub needs: Option<Feature>,
     pub upload: Option<Upload>,
 }
 
 impl Request {
     pub fn new(method: &'static str, mode: Mode, message: &impl Message) -> Self {
-        let needs = (mode == Mode::Write).then_some(Feature::COORDINATION);
-        Self { method, mode, message: message.encode_to_vec().into(), needs, upload: None }
+        Self { method, mode, message: message.encode_to_vec().into(), upload: None }
     }
 
     pub fn features() -> Self {
         Self::new("GetFeatures", Mode::Read, &())
-    }
-
-    pub fn needing(self, feature: Feature, is_needed: bool) -> Self {
-        Self { needs: is_needed.then_some(feature).or(self.needs), ..self }
     }
 }
 
@@ -210,23 +203,20 @@ impl Attempts<'_> {
         let is_checked = channel.is_checked().load(Relaxed);
         let is_member = client.nodes().is_member(endpoint, is_checked);
         let lacks_cluster = !is_checked && client.nodes().must_ask_for_cluster();
-        let needs = request.needs;
-        let missing = || needs.filter(|&feature| !client.nodes().has(feature));
-        if !is_member || lacks_cluster || missing().is_some() {
+        let is_supported = client.nodes().is_supported;
+        if !is_member || lacks_cluster || !is_supported {
+            let needs_answer = request.mode == Mode::Write || request.method == "Watch";
             let features = match Box::pin(self.exchange(endpoint, &channel, &mut Request::features(), credentials)).await {
                 Ok(response) => Some(response.first()?),
                 Err(error) if !is_member => return Err(error.with_kind(ErrorKind::Unavailable)),
                 Err(error) if error.kind() == ErrorKind::Unsupported => Some(Default::default()),
                 // A node without a quorum may still serve a weaker request.
-                Err(error) if needs.is_none() && error.code() == "ServiceUnavailable" => None,
+                Err(error) if !needs_answer && matches!(error.code(), "ServiceUnavailable" | "SlowDown") => None,
                 Err(error) => return Err(error),
             };
             if let Some(features) = features {
                 Box::pin(client.learn(endpoint, features, self.deadline)).await?;
                 channel.is_checked().store(true, Relaxed);
-            }
-            if let Some(feature) = missing() {
-                return Err(feature.missing());
             }
         }
         let result = self.exchange(endpoint, &channel, request, credentials).await;

@@ -15,6 +15,11 @@ const START_WAIT_MAX: Duration = Duration::from_secs(2);
 impl Client {
     /// Takes in a node's answer to `GetFeatures`, and fails unless the node may get a call.
     pub(crate) async fn learn(&self, source: &Arc<str>, features: proto::GetFeaturesResponse, deadline: Instant) -> Result<()> {
+        // An older server would ignore the fields that it does not know, such as `if_revision`. This flag came with 1.0.0.
+        if !features.transaction_ends {
+            let need = "this client needs rustfs-metadata 1.0.0 or later (cluster version 14)";
+            return Err(Error::new(ErrorKind::Unsupported, format!("{need}; upgrade all nodes of {source}'s cluster")));
+        }
         let is_first = !self.nodes().has_chosen;
         if is_first || !features.cluster_id.is_empty() {
             self.consider(Claim::in_answer(source, &features), deadline).await;

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use crate::{proto, Error};
 
-/// The cluster that a node says it is in. A single node and an earlier release have an empty id.
+/// The cluster that a node says it is in. A single node has an empty id.
 pub(crate) struct Claim {
     pub endpoint: Arc<str>,
     pub id: String,

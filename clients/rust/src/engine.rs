@@ -3,7 +3,6 @@ use tokio::time::Instant;
 
 use crate::body::{Upload, SMALL_BYTES_MAX};
 use crate::calls::{Mode, Request};
-use crate::nodes::Feature;
 use crate::objects::time;
 use crate::{
     proto, Attributes, Body, Client, Committed, Condition, DeleteOptions, Deleted, Error, ErrorKind, GetOptions, ListOptions, Listing,
@@ -70,10 +69,7 @@ impl MetadataEngine for Client {
         let (bucket, read) = (bucket.into(), consistency.encode(min_index));
         let message =
             proto::ListObjectsRequest { bucket, prefix, delimiter, start_after, end_before, limit, with_bodies, read, as_of: None };
-        let request = Request::new("ListObjects", Mode::Read, &message)
-            .needing(Feature::COORDINATION, with_bodies)
-            .needing(Feature::END_BEFORE, !message.end_before.is_empty());
-        let response = self.call(request).await?;
+        let response = self.call(Request::new("ListObjects", Mode::Read, &message)).await?;
         Ok(Listing::decode(response.all()?, limit, consistency.granted(response.level.as_deref())))
     }
 

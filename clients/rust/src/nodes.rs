@@ -6,24 +6,6 @@ use std::sync::Arc;
 use crate::cluster::{Claim, Cluster};
 use crate::{proto, Error, ErrorKind, Result};
 
-/// Something that earlier releases refuse or silently ignore.
-#[derive(Clone, Copy)]
-pub(crate) struct Feature {
-    name: &'static str,
-    is_in: fn(&proto::GetFeaturesResponse) -> bool,
-}
-
-impl Feature {
-    pub const COORDINATION: Self = Self { name: "revisions and request ids", is_in: |features| features.coordination };
-    pub const END_BEFORE: Self = Self { name: "end_before", is_in: |features| features.end_before };
-    pub const CHECK_EMPTY: Self = Self { name: "check_empty", is_in: |features| features.check_empty };
-    pub const TRANSACTION_ENDS: Self = Self { name: "next_transaction", is_in: |features| features.transaction_ends };
-
-    pub fn missing(self) -> Error {
-        Error::new(ErrorKind::Unsupported, format!("the cluster does not support {} yet; upgrade all of its nodes", self.name))
-    }
-}
-
 pub(crate) struct Nodes {
     /// The configured endpoints, and then the learned ones.
     endpoints: Vec<Arc<str>>,
@@ -31,7 +13,8 @@ pub(crate) struct Nodes {
     current: usize,
     /// The current node has named our cluster since the client moved to it.
     is_confirmed: bool,
-    features: proto::GetFeaturesResponse,
+    /// A node of this cluster has shown that its release is recent enough.
+    pub is_supported: bool,
     pub cluster: Cluster,
     pub has_chosen: bool,
     learns_members: Option<bool>,
@@ -54,7 +37,7 @@ impl Nodes {
             endpoints: endpoints.into_iter().map(Arc::from).collect(),
             current: 0,
             is_confirmed: false,
-            features: Default::default(),
+            is_supported: false,
             cluster: Cluster::new(),
             has_chosen: false,
             learns_members,
@@ -98,13 +81,9 @@ impl Nodes {
         }
     }
 
-    pub fn has(&self, feature: Feature) -> bool {
-        (feature.is_in)(&self.features)
-    }
-
     /// Takes in a node's answer to `GetFeatures`.
     pub fn learn(&mut self, source: &Arc<str>, features: proto::GetFeaturesResponse) -> Result<()> {
-        // An earlier release names no cluster.
+        // A single node names no cluster.
         let names_cluster = !features.cluster_id.is_empty();
         let is_ours = names_cluster && features.cluster_id == *self.cluster.id;
         if !is_ours && (names_cluster || !self.is_configured(source)) {
@@ -133,7 +112,7 @@ impl Nodes {
         if self.endpoints.get(self.current) != Some(&current) {
             self.current = self.endpoints.iter().position(|endpoint| *endpoint == current).unwrap_or(0);
         }
-        self.features = features;
+        self.is_supported = true;
         Ok(())
     }
 
@@ -160,7 +139,7 @@ impl Nodes {
             self.cluster.move_to(chosen);
             self.endpoints.truncate(self.configured_count);
             self.current = self.endpoints.iter().position(|endpoint| *endpoint == chosen.endpoint).unwrap_or(0);
-            self.features = Default::default();
+            self.is_supported = false;
             claims.iter().for_each(|claim| _ = self.note(claim));
         }
         self.has_chosen = true;

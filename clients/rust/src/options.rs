@@ -33,7 +33,7 @@ impl ReadConsistency {
         Some(proto::ReadOptions { consistency: level.into(), max_staleness_ms, min_index })
     }
 
-    /// A node names the level only if a weak one was requested or configured. Earlier releases name none, and refuse `Configured`.
+    /// A node names the level only if a weak one was requested or configured.
     pub(crate) fn granted(self, level: Option<&str>) -> Self {
         match level {
             None if self == Self::Configured => Self::Linearizable,
@@ -67,7 +67,7 @@ impl WriteConsistency {
         })
     }
 
-    /// A node names the level only if a weak one was requested or configured. Earlier releases name none, and refuse `Configured`.
+    /// A node names the level only if a weak one was requested or configured.
     pub(crate) fn granted(self, level: Option<&str>) -> Self {
         match level {
             None if self == Self::Configured => Self::Strong,

@@ -1,5 +1,4 @@
 use crate::calls::{Mode, Request};
-use crate::nodes::Feature;
 use crate::objects::encode_tags;
 use crate::proto::{self, operation::Operation};
 use crate::{Attributes, Body, Condition, DeleteOptions, Error, Object, PutOptions, ReadConsistency, Result, Tags, WriteConsistency};
@@ -76,11 +75,8 @@ impl Transaction {
     pub(crate) fn into_request(self) -> Result<Request> {
         let operations = self.operations.into_iter().collect::<Result<Vec<_>>>()?;
         let only_reads = operations.iter().all(|each| matches!(each, Operation::Get(_) | Operation::Check(_) | Operation::CheckEmpty(_)));
-        let checks_empty = operations.iter().any(|each| matches!(each, Operation::CheckEmpty(_)));
         let operations = operations.into_iter().map(|each| proto::Operation { operation: Some(each) }).collect();
-        Ok(Request::new("Commit", if only_reads { Mode::Read } else { Mode::Write }, &proto::CommitRequest { operations })
-            .needing(Feature::COORDINATION, true)
-            .needing(Feature::CHECK_EMPTY, checks_empty))
+        Ok(Request::new("Commit", if only_reads { Mode::Read } else { Mode::Write }, &proto::CommitRequest { operations }))
     }
 }
 

@@ -5,7 +5,6 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use crate::calls::{Mode, Request, Response, PAUSE};
-use crate::nodes::Feature;
 use crate::objects::time;
 use crate::task::Task;
 use crate::{proto, Client, Content, Error, ErrorKind, Result};
@@ -106,7 +105,6 @@ impl Change {
 /// After an error of the kind `Unavailable` or `Unauthenticated`, call it again to go on. Other errors are final.
 #[derive(Debug)]
 pub struct Watch {
-    client: Client,
     pages: mpsc::Receiver<Result<Option<proto::WatchResponse>>>,
     changes: VecDeque<Change>,
     /// Of the last change that the caller has got.
@@ -141,7 +139,6 @@ impl Client {
         let start = options.after.unwrap_or(Position::decode(page.position.clone()));
         let (sender, pages) = mpsc::channel(1);
         let mut watch = Watch {
-            client: self.clone(),
             pages,
             changes: VecDeque::new(),
             delivered: start,
@@ -168,9 +165,6 @@ impl Watch {
 
     /// Waits for all changes of the next log entry, which holds one or more whole transactions. Cancelling it loses nothing.
     pub async fn next_transaction(&mut self) -> Result<Vec<Change>> {
-        if !self.client.nodes().has(Feature::TRANSACTION_ENDS) {
-            self.client.call(Request::features().needing(Feature::TRANSACTION_ENDS, true)).await?;
-        }
         loop {
             let first = self.changes.front().map(|change| change.position.index);
             if let Some(index) = first.filter(|&index| !self.is_mid_transaction || index < self.received.index) {
@@ -240,7 +234,7 @@ impl Feed {
         });
         let page: proto::WatchResponse = loop {
             let Some(response) = &mut self.response else {
-                let request = Request::new("Watch", Mode::Stream, &self.request).needing(Feature::COORDINATION, true);
+                let request = Request::new("Watch", Mode::Stream, &self.request);
                 break self.response.insert(self.client.call(request).await?).first()?;
             };
             // The node reports its progress regularly. Behind a proxy that answers pings, only this reveals that it is frozen.

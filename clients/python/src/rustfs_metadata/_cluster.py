@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Claim(NamedTuple):
-    """The cluster that a node says it is in. A single node and an earlier release have an empty id."""
+    """The cluster that a node says it is in. A single node has an empty id."""
 
     id: str
     epoch: int

@@ -15,7 +15,6 @@ import grpc
 from google.protobuf.message import Message
 
 from ._clock import Alarms, now, until
-from ._features import new_feature
 from ._generated import metadata_pb2 as m
 from ._members import Members
 from ._node import Answer, Answers, Node, Result
@@ -27,8 +26,6 @@ from .errors import (
 _PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 0.05, 0.7
 # The cluster remembers a request id long enough for a retry that begins within this time.
 RETRY_SECONDS_MAX = 300
-# How long plain writes rely on the answer that the cluster has no request ids.
-_FEATURES_SECONDS = 5
 # A retry gets these only after the node has ruled out the earlier attempts.
 _VERDICTS = (AlreadyExists, InvalidRequest, InvalidState, NotFound, PreconditionFailed)
 
@@ -41,16 +38,10 @@ def strong_level(request: Message) -> str | None:
 
 
 def unreported_level(request: Message) -> str | None:
-    """What a finished call got if its node named no level. A node that accepts `CONFIGURED` names every weak one."""
+    """What a finished call got if its node named no level. A node names every weak one."""
     if read := getattr(request, "read", None):
         return "linearizable" if read.consistency == m.ReadOptions.CONFIGURED else None
     return "strong" if getattr(request, "consistency", None) == m.CONFIGURED else None
-
-
-def _unsupported(feature: str, version: int) -> Unsupported:
-    return Unsupported(
-        f"This cluster does not support {feature} yet. Upgrade all of its nodes, so that it reaches cluster version {version}.",
-        code="NotImplemented", status=grpc.StatusCode.UNIMPLEMENTED)
 
 
 class Nodes:
@@ -75,27 +66,19 @@ class Nodes:
         self.timeout, self.failover_timeout = timeout, failover_timeout
         self.closed = threading.Event()
         self.keys = keys
-        self._features: set[str] = set()
-        self._features_expire = 0.0
-        # The first endpoint may be in a superseded cluster, so even a read waits for the choice.
-        self._asks_first = len(endpoints) > 1
+        self._is_checked = False
         alarms = Alarms()
         self.members = Members(
             endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
             alarms, tls is not False, discover, failover_timeout)
-        self.members.on_move.append(weakref.WeakMethod(self._forget_features))
+        self.members.on_move.append(weakref.WeakMethod(self._forget_check))
 
-    def _forget_features(self) -> None:
-        self._features, self._features_expire, self._asks_first = set(), 0.0, False
-
-    @property
-    def is_coordinated(self) -> bool:
-        """A node has said that the cluster has leases and request ids."""
-        return "coordination" in self._features
+    def _forget_check(self) -> None:
+        self._is_checked = False
 
     @property
     def has_reached_cluster(self) -> bool:
-        return self.is_coordinated or self.members.move_count > 0
+        return self._is_checked or self.members.move_count > 0
 
     def close(self) -> None:
         self.closed.set()
@@ -123,15 +106,13 @@ class Nodes:
 
     def stream(self, name: str, request: Message, answer: type[Answer], timeout: float | None = None) -> Answers[Answer]:
         """Returns when a node has given its first answer."""
-        if getattr(request, "end_before", ""):
-            timeout = self.require("end_before", timeout)
         return self.ask(lambda node, rest: node.stream(name, request, answer, self.admit(request, node, rest)), timeout)
 
     def write(
         self, request: Message, send: Callable[[Node, float, Headers], Result], timeout: float | None,
         may_repeat: Callable[[], bool] = lambda: True,
     ) -> Result:
-        """Makes a write take effect at most once. If the cluster knows request ids, that includes retries after a lost answer."""
+        """Makes a write take effect at most once. That includes retries after a lost answer."""
         identity: Headers = (("x-rustfs-request-id", os.urandom(16).hex()),)
         retries = itertools.count(1)
         doubt: OutcomeUnknown | None = None
@@ -142,9 +123,9 @@ class Nodes:
             nonlocal doubt, began, first
             if doubt is None:
                 # Nothing has had an effect so far, so to the cluster this is the first attempt.
-                rest = self.admit(request, node, rest, wants_id=True)
+                rest = self.admit(request, node, rest)
                 # An id belongs to its caller. With new credentials, a retry might be another caller's, and take effect again.
-                headers = first = identity + self.keys.headers if self.is_coordinated else ()
+                headers = first = identity + self.keys.headers
                 began = now()
             elif now() - began < RETRY_SECONDS_MAX and not self.closed.is_set():
                 headers = (*first, ("x-rustfs-attempt", str(next(retries))))
@@ -153,8 +134,6 @@ class Nodes:
             try:
                 return send(node, rest, headers)
             except OutcomeUnknown as error:
-                if not headers:
-                    raise
                 doubt = error
                 raise Unavailable(error.message, code=error.code, status=error.status) from None
 
@@ -165,53 +144,42 @@ class Nodes:
                 raise
             raise doubt from error
 
-    def has(self, feature: str, node: Node, timeout: float, patience: float = math.inf) -> bool:
-        """`feature`: a flag of `GetFeaturesResponse`. `patience`: how long this node may take to answer."""
-        if feature not in self._features:
-            deadline = now() + timeout
-            try:
-                answer = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, min(timeout, patience), True)
-            except MetadataError as error:
-                if error.status is not grpc.StatusCode.UNIMPLEMENTED:
-                    raise
-                answer = m.GetFeaturesResponse()
-            if not self.members.note_features(node, answer, deadline):
-                raise Unavailable(f"{node.endpoint} is not known to be in the client's cluster.", status=grpc.StatusCode.UNAVAILABLE)
-            self._features.update(field.name for field, value in answer.ListFields() if value is True)
-            self._features_expire = now() + _FEATURES_SECONDS
-        return feature in self._features
+    def check(self, node: Node, rest: float, patience: float = math.inf) -> None:
+        """Precedes the first call to a cluster. The first endpoint may be in a superseded one, so even a read waits for the choice.
+        `patience`: how long this node may take to answer."""
+        if self._is_checked:
+            return
+        deadline = now() + rest
+        try:
+            answer = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, min(rest, patience), True)
+        except MetadataError as error:
+            if error.status is not grpc.StatusCode.UNIMPLEMENTED:
+                raise
+            answer = m.GetFeaturesResponse()
+        # An older server would ignore the fields that it does not know, such as `if_revision`. This flag came with 1.0.0.
+        if not answer.transaction_ends:
+            raise Unsupported(
+                f"This client needs rustfs-metadata 1.0.0 or later (cluster version 14). Upgrade all nodes of {node.endpoint}'s cluster.",
+                code="NotImplemented", status=grpc.StatusCode.UNIMPLEMENTED)
+        if not self.members.note_features(node, answer, deadline):
+            raise Unavailable(f"{node.endpoint} is not known to be in the client's cluster.", status=grpc.StatusCode.UNAVAILABLE)
+        self._is_checked = True
 
-    def supports(self, feature: str, timeout: float | None) -> bool:
-        return feature in self._features or self.ask(lambda node, rest: self.has(feature, node, rest), timeout)
-
-    def require(self, feature: str, timeout: float | None) -> float:
-        """As `admit`, for a feature of cluster version 14."""
-        deadline = now() + self.seconds(timeout)
-        if not self.supports(feature, timeout):
-            raise _unsupported(feature, 14)
+    def admit(self, request: Message, node: Node, rest: float) -> float:
+        """Runs `check` for a request. Returns the seconds that are left."""
+        deadline = now() + rest
+        # A watch must know its cluster, so as not to outlast it.
+        is_optional = not (strong_level(request) or isinstance(request, m.WatchRequest))
+        # Until a node has applied cluster version 14, its answer waits for a quorum, which a weak read must not do.
+        is_hurried = is_optional and hasattr(request, "read")
+        try:
+            self.check(node, rest, min(rest / 2, self.failover_timeout / 3) if is_hurried else math.inf)
+        except Unavailable as error:
+            # A node without a quorum may still serve a weaker request.
+            is_late = is_hurried and (error.code == "SlowDown" or error.status is grpc.StatusCode.DEADLINE_EXCEEDED)
+            if not (is_late or (is_optional and error.code == "ServiceUnavailable")):
+                raise
         return until(deadline)
-
-    def admit(self, request: Message, node: Node, rest: float, wants_id: bool = False) -> float:
-        """Raises `Unsupported` if a node might ignore a part of the request. Returns the seconds that are left."""
-        if self.is_coordinated:
-            return rest
-        began, feature = now(), new_feature(request)
-        # The answer also names the cluster, which a watch must not outlast.
-        is_needed = feature or wants_id or isinstance(request, m.WatchRequest)
-        if feature or ((is_needed or self._asks_first) and began >= self._features_expire):
-            is_optional = not (is_needed or strong_level(request))
-            # Below cluster version 11, the answer waits for a quorum, which a weak read must not do.
-            is_hurried = is_optional and hasattr(request, "read")
-            patience = min(rest / 2, self.failover_timeout / 3) if is_hurried else math.inf
-            try:
-                if not self.has("coordination", node, rest, patience) and feature:
-                    raise _unsupported(feature, 11)
-            except Unavailable as error:
-                # A node without a quorum may still serve a weaker request.
-                is_late = is_hurried and (error.code == "SlowDown" or error.status is grpc.StatusCode.DEADLINE_EXCEEDED)
-                if not (is_late or (is_optional and error.code == "ServiceUnavailable")):
-                    raise
-        return max(0.0, rest - (now() - began))
 
     def ask(
         self, call: Callable[[Node, float], Result], timeout: float | None = None, may_repeat: Callable[[], bool] = lambda: True

@@ -20,7 +20,7 @@ from ._node import Answers
 from ._nodes import Nodes
 from ._upload import Upload
 from .credentials import Credentials, Keys
-from .errors import NotFound
+from .errors import NotFound, Unsupported
 from .lease import Keeper, Lease, grant, lease_id, revoke
 from .recipes import Election, Lock
 from .streams import Download, Listing, VersionListing, Watch
@@ -82,8 +82,12 @@ class Client:
             self._nodes.close()
 
     def supports_coordination(self, *, timeout: float | None = None) -> bool:
-        """Whether the whole cluster has revisions, leases, released bodies and request ids. Once true, it stays true."""
-        return self._nodes.supports("coordination", timeout)
+        """False for a server before 1.0.0, for which every other call raises `Unsupported`."""
+        try:
+            self._nodes.ask(self._nodes.check, timeout)
+        except Unsupported:
+            return False
+        return True
 
     def __enter__(self) -> Client:
         return self

@@ -264,7 +264,6 @@ class Watch(_Stream[Change, m.WatchResponse]):
 
     def transactions(self) -> Iterator[list[Change]]:
         """Yields the changes of one transaction, or of one other write, at a time. After `Unavailable`, call it again to go on."""
-        self._nodes.require("transaction_ends", self._timeout)
         return iter(self._next_transaction, [])
 
     def _next_transaction(self) -> list[Change]:

@@ -119,10 +119,7 @@ class Transaction:
     def __exit__(self, kind: type[BaseException] | None, value: BaseException | None, traceback: TracebackType | None) -> None:
         if kind is not None or not self._operations:
             return
-        timeout = self._timeout
-        if any(each.HasField("check_empty") for each in self._operations):
-            timeout = self._nodes.require("check_empty", timeout)
-        answer = self._nodes.unary("Commit", m.CommitRequest(operations=self._operations), m.CommitResponse, timeout)
+        answer = self._nodes.unary("Commit", m.CommitRequest(operations=self._operations), m.CommitResponse, self._timeout)
         self.applied_index = answer.applied_index
         for result in answer.results:
             self.revisions.append(result.revision)

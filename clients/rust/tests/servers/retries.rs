@@ -151,18 +151,17 @@ async fn a_lease_whose_renewals_go_unanswered_is_lost() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_field_that_an_older_cluster_would_ignore_is_not_sent() -> Result<()> {
-    let client = faulty(Client::builder(ask("server").await, root()), |method, part| {
+async fn a_server_before_1_0_0_gets_no_request() -> Result<()> {
+    let healthy = with_bucket("older").await?;
+    let client = faulty(Client::builder(healthy.endpoints(), root()), |method, part| {
         if let ("GetFeatures", Received::Message(features)) = (method, part) {
             *features = Bytes::from_static(b"\x08\x01"); // Only `coordination`.
         }
         false
     });
-    client.create_bucket("older").await?;
-    let mut watch = client.watch("older", default()).await?;
-    let (listing, changes) =
-        tokio::join!(client.list_objects("older", ListOptions { end_before: "m".into(), ..default() }), watch.next_transaction());
-    assert_eq!([kind(listing), kind(changes)], [ErrorKind::Unsupported; 2]);
+    let (listing, put) = tokio::join!(client.list_objects("older", default()), client.put_object("older", "k", "".into(), default()));
+    assert_eq!([kind(listing), kind(put)], [ErrorKind::Unsupported; 2]);
+    assert!(keys(&healthy, "older").await?.is_empty());
     Ok(())
 }
 
@@ -219,12 +218,14 @@ async fn a_node_that_restarts_in_a_partition_does_not_erase_the_members() -> Res
     let server = with_bucket("restarted").await?.endpoints().remove(0);
     let member = server.replace("127.0.0.1", "localhost");
     let named = [&[0x5a, member.len() as u8 + 2, 0x12, member.len() as u8], member.as_bytes()].concat();
-    let has_answered = AtomicBool::new(false);
-    // Only the first answer names the member. It has no features, so a write needs another one.
+    let later_count = Arc::new(AtomicUsize::new(0));
+    let (count, is_restarted) = (later_count.clone(), Arc::new(AtomicBool::new(false)));
+    let flag = is_restarted.clone();
     let forget = move |method: &str, part: &mut Received| {
         if let ("GetFeatures", Received::Message(features)) = (method, part) {
-            let rest = if has_answered.swap(true, SeqCst) { &features[..] } else { &named[..] };
-            *features = [rest, b"\x52\x04ours"].concat().into();
+            let is_later = flag.load(SeqCst);
+            count.fetch_add(is_later.into(), SeqCst);
+            *features = [&features[..], if is_later { &[] } else { &named[..] }, b"\x52\x04ours"].concat().into();
         }
         false
     };
@@ -232,7 +233,9 @@ async fn a_node_that_restarts_in_a_partition_does_not_erase_the_members() -> Res
     let client = Client::builder([&server], root()).transport(transport, false).learn_members(true).build()?;
     keys(&client, "restarted").await?;
     until(|| client.endpoints().len() == 2).await;
-    client.put_object("restarted", "k", "".into(), default()).await?;
+    is_restarted.store(true, SeqCst);
+    // The second answer shows that the client has taken in the first.
+    until(|| later_count.load(SeqCst) >= 2).await;
     assert_eq!(client.endpoints(), [server, member]);
     Ok(())
 }
