@@ -1,13 +1,11 @@
 """Access control lists of buckets that have them, and what conditions can ask about objects and headers."""
 
 import json
-import types
 
 import pytest
 import requests
 
 from support.clients import error_of, make_client, raw
-from support.cluster import wait_until
 from support.server import Server, write_configuration
 
 PUBLIC = "http://acs.amazonaws.com/groups/global/AllUsers"
@@ -268,18 +266,6 @@ def test_a_bucket_without_ownership_controls_has_lists(server, s3, bucket):
     s3.put_bucket_ownership_controls(Bucket=bucket, OwnershipControls=enforced)
     assert controls() == enforced
     assert error_of(lambda: s3.put_bucket_acl(Bucket=bucket, ACL="public-read"))[1] == "AccessControlListNotSupported"
-
-
-def test_deleting_ownership_controls_keeps_its_old_meaning_beside_older_members(own_cluster):
-    cluster = own_cluster()
-    cluster.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
-    cluster.start()
-    s3 = make_client(types.SimpleNamespace(s3_url=f"http://127.0.0.1:{cluster.nodes[0].s3_port}"))
-    wait_until(lambda: cluster.nodes[0].status()["version"] == 8, 60, cluster.nodes[0].log)
-    s3.create_bucket(Bucket="mixed", ObjectOwnership="ObjectWriter", CreateBucketConfiguration={"Tags": [{"Key": "a", "Value": "1"}]})
-    assert s3.get_bucket_tagging(Bucket="mixed")["TagSet"] == [{"Key": "a", "Value": "1"}]
-    s3.delete_bucket_ownership_controls(Bucket="mixed")
-    assert s3.get_bucket_ownership_controls(Bucket="mixed")["OwnershipControls"]["Rules"] == [{"ObjectOwnership": "BucketOwnerEnforced"}]
 
 
 def test_whom_a_list_lets_write_may_give_the_new_object_a_list(server, s3, bob, owned, ids):

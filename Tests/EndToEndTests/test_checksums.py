@@ -11,10 +11,8 @@ import zlib
 import pytest
 from support.admin import rustfs_admin
 from support.clients import error_of, make_client, raw
-from support.cluster import wait_until
 from test_forms import send, signed
 from test_python_client import connect
-from test_upgrade import NEWEST, restart, versions
 
 NEWER = ["MD5", "SHA512", "XXHASH64", "XXHASH3", "XXHASH128"]
 SMALL = b"123456789"
@@ -197,35 +195,13 @@ def test_a_composite_checksum_needs_no_suffix_in_an_upload_without_an_algorithm(
 
 
 @pytest.mark.long
-def test_newer_checksums_wait_for_the_last_member_and_uploads_outlast_the_upgrade(own_cluster):
-    cluster = own_cluster()
-    node, _, older = cluster.nodes
-    older.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
-    cluster.start()
+def test_a_rewind_keeps_the_checksum_of_an_object_in_parts(own_cluster):
+    cluster = own_cluster().start()
+    node = cluster.nodes[0]
     server = types.SimpleNamespace(s3_url=f"http://127.0.0.1:{node.s3_port}", address=("127.0.0.1", node.s3_port))
     s3 = make_client(server)
     s3.create_bucket(Bucket="sums")
     s3.put_bucket_versioning(Bucket="sums", VersioningConfiguration={"Status": "Enabled"})
-    assert checksums(raw(server, "PUT", "/sums/k", body=SMALL)) == whole("CRC64NVME", crc64(SMALL))
-    newer = [
-        ("PUT", "/sums/new", {header("MD5"): value("MD5", SMALL)}, SMALL),
-        ("PUT", "/sums/new", {header("XXHASH3"): value("XXHASH3", LARGE)}, LARGE),
-        ("PUT", "/sums/new", {"x-amz-copy-source": "sums/k", "x-amz-checksum-algorithm": "SHA512"}, b""),
-        ("POST", "/sums/new?uploads", {"x-amz-checksum-algorithm": "XXHASH64"}, b"")]
-    for request in newer:
-        reply = raw(server, *request)
-        assert reply.status == 503 and b"older release" in reply.body, request[:3]
-    begun = start(s3, "sums", "begun")
-    parts = [s3.upload_part(**begun, PartNumber=1, Body=FIRST_PART)]
-
-    restart(older, {})
-    wait_until(lambda: versions(cluster) == [(NEWEST, NEWEST)] * 3, 60, lambda: versions(cluster))
-    assert [raw(server, *request).status for request in newer] == [200] * 4
-    complete(s3, begun, [*parts, s3.upload_part(**begun, PartNumber=2, Body=SMALL)])
-    assert stored(server, "/sums/begun") == {}
-    copy = s3.copy_object(Bucket="sums", Key="copy", CopySource="sums/begun")["CopyObjectResult"]
-    assert copy["ChecksumCRC64NVME"] == crc64(SMALL, FIRST_PART_CRC64)
-
     # A rewind uploads the parts of an object again, here with the CRC32 that boto3 gave them.
     upload = start(s3, "sums", "parts")
     complete(s3, upload, [s3.upload_part(**upload, PartNumber=1, Body=SMALL, ChecksumAlgorithm="CRC32")])

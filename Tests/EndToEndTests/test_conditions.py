@@ -13,7 +13,6 @@ import boto3
 import pytest
 import requests
 from support.clients import REGION, error_of, make_client, make_user, raw
-from support.cluster import wait_until
 from support.server import USERS
 from test_process import start_with_tls
 from test_python_client import connect
@@ -252,41 +251,6 @@ def test_policies_see_the_region_of_the_service(own_server):
         ):
             assert call() if region == "eu-west-1" else error_of(call)[0] == 403
         assert error_of(client("s3", maker).list_buckets)[0] == 403
-
-
-def test_what_an_older_member_would_misread_waits_for_the_upgrade(own_cluster):
-    aged = deny("first", "s3:GetObject", {"NumericGreaterThan": {"s3:signatureAge": 1000}})
-    cluster = own_cluster(extra=f"bootstrap:\n  policies: [{{name: aged, document: {policy(aged)}}}]\n  buckets: [{{name: later}}]\n")
-    node, _, older = cluster.nodes
-    older.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
-    cluster.start()
-    s3, iam = make_client(node), make_client(node, service="iam")
-    s3.create_bucket(Bucket="first")
-    account = make_client(node, service="sts").get_caller_identity()["Account"]
-    trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": account}}
-    role = iam.create_role(RoleName="plain", AssumeRolePolicyDocument=policy(trust))["Role"]["Arn"]
-    sts = make_client(node, make_user(node, "ann", {"Action": "sts:*"}), "sts")
-    unknown = policy({"Effect": "Allow", "Action": "s3:HeadBucket", "Resource": "*"})
-    calls = [
-        lambda: s3.put_bucket_policy(Bucket="first", Policy=policy(aged | {"Principal": "*"})),
-        lambda: iam.put_user_policy(UserName="ann", PolicyName="p", PolicyDocument=unknown),
-        lambda: iam.create_policy(PolicyName="p", PolicyDocument=unknown),
-        lambda: sts.assume_role(RoleArn=role, RoleSessionName="session", Policy=unknown),
-        lambda: iam.create_role(
-            RoleName="r", AssumeRolePolicyDocument=policy(trust | {"Condition": {"Null": {"aws:RequestedRegion": "false"}}})),
-    ]
-    for call in calls:
-        status, _, response = error_of(call)
-        assert status == 503 and "once all nodes are upgraded: the policy uses the " in response["Error"]["Message"]
-    wait_until(lambda: "Bootstrap waits until all nodes are upgraded" in node.log_path.read_text(), 60, node.log)
-    assert [each["Name"] for each in s3.list_buckets()["Buckets"]] == ["first"]
-    assert older.stop() == 0
-    older.environment = {}
-    older.start()
-    wait_until(lambda: node.status()["version"] >= 9 and older.is_ready(), 60, node.log)
-    wait_until(lambda: len(s3.list_buckets()["Buckets"]) == 2, 90, node.log)
-    for call in calls:
-        call()
 
 
 def test_a_policy_demands_tags_for_buckets(server, s3, bucket):

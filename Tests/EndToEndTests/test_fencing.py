@@ -1,14 +1,12 @@
 """Old, rebuilt and abandoned nodes must neither form a second cluster nor stop the live one."""
 
 import shutil
-import time
 
 import pytest
 from support.clock import Clock, build_library
-from support.cluster import ENVIRONMENT, wait_until
+from support.cluster import wait_until
 from test_monitoring import page, value
 from test_sites import (
-    ORDINARY,
     SUPERSEDED,
     fill,
     promote_when_possible,
@@ -16,7 +14,6 @@ from test_sites import (
     refused,
     reinstate,
     request,
-    standing,
     succeeds,
     wait_for_standing,
     wait_for_voters,
@@ -98,33 +95,6 @@ def test_an_abandoned_cluster_loses_although_its_clock_was_ahead(own_sites, tmp_
     wait_for_standing(new, SUPERSEDED)
     cluster.wait_until_ready(nodes=[old])
     put(old, "/docs/after")
-
-
-@pytest.mark.long
-def test_without_epochs_a_node_that_joins_a_reinstated_cluster_ignores_the_abandoned_one(own_sites, monkeypatch):
-    monkeypatch.setitem(ENVIRONMENT, "RUSTFS_TEST_CLUSTER_VERSION", "13")
-    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
-    old, survivor = cluster.nodes
-    old.kill()
-    promote_when_possible(survivor, "2")
-    abandoned = survivor.status()["cluster_id"]
-    survivor.kill()
-    succeeds(reinstate(old, abandoned))
-    old.start()
-    wait_until(lambda: "now ignore the abandoned cluster" in old.log(), 60, old.log)
-    cluster.wait_until_ready(nodes=[old])
-    late = cluster.join("east", via=old)
-    put(late, "/before")
-
-    # Without a leader, the new node judges the notice by itself.
-    old.kill()
-    survivor.start()
-    wait_until(lambda: "wrongCluster" in late.log(), 60, late.log)
-    time.sleep(1)
-    assert standing(late) == ORDINARY
-    cluster.wait_until_ready(nodes=[old.start(), late])
-    put(late, "/after")
-    wait_until(lambda: (survivor.status() or {}).get("rival_clusters"), 60, survivor.log)
 
 
 @pytest.mark.long

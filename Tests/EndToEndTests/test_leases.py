@@ -5,7 +5,7 @@ import time
 
 import pytest
 from support.admin import ask
-from support.clients import error_of, make_client
+from support.clients import make_client
 from support.cluster import Cluster, wait_until
 from support.rpc import Store, failure, messages
 from support.server import freeze
@@ -264,18 +264,6 @@ def test_keep_alives_go_on_while_the_disk_is_too_full_to_end_a_lease(start_on_sm
     disk.clear()
     disk.fill(48 * MIB)
     wait_until(lambda: not exists(store, "dead"), 30, "the end of the dead lease")
-
-
-def test_a_cluster_with_an_older_member_offers_none_of_it(own_cluster):
-    cluster = own_cluster(2)
-    cluster.nodes[1].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "10"}
-    node = cluster.start().nodes[0]
-    store = Store(node.grpc_address)
-    assert not store.GetFeatures().coordination
-    assert failure(lambda: store.GrantLease(ttl_ms=LONG))[0] == failure(lambda: keep_alive(store, [1]))[0] == "UNAVAILABLE"
-    store.CreateBucket(bucket="mixed")
-    document = policy(allow("s3:ReadReleasedBodies", "mixed", Principal="*"))
-    assert error_of(lambda: make_client(node).put_bucket_policy(Bucket="mixed", Policy=document))[0] == 503
 
 
 def test_a_lease_belongs_to_its_holder_while_the_key_lasts(server, iam, user, open_stream):  # noqa: F811

@@ -245,19 +245,6 @@ def test_a_key_without_the_permissions_still_migrates(source, server, keys):
     assert read(make_client(server), bucket, "k") == b"1"
 
 
-def test_a_cluster_with_an_older_member_gets_the_objects_and_the_report_says_what_they_lack(source, own_cluster):
-    fill(source, "mixed", [], locked=True)
-    encrypt(source.s3, "mixed")
-    write(source, "mixed", [("k", b"1"), ("parts", [b"2"])], **KMS)
-    retain(source, "mixed", "k", "COMPLIANCE")
-    cluster = own_cluster()
-    cluster.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
-    cluster.start()
-    report = migrate(source, types.SimpleNamespace(s3_url=f"http://127.0.0.1:{cluster.nodes[0].s3_port}"), "mixed")
-    assert report["copied"] == 2
-    assert all(text in said(report) for text in ("UNENCRYPTED", "NOT BE LOCKED", "new modification times")), report
-
-
 def test_clients_lock_keys_that_are_read_through_and_no_rule_expires_them(source, server):
     bucket = "controlled"
     fill(source, bucket, [("old/k", b"1")], locked=True)

@@ -221,7 +221,7 @@ def test_a_stamped_single_node_uploads_as_a_cluster_of_an_older_version(start, o
     node = start(engine="local")
     wait_until(lambda: len(outside.keys("stamps/")) > 1, 60, "a stamp is logged")
     node.stop()
-    node.cluster.replication["cluster_version_max"] = 13
+    node.cluster.replication["cluster_version_max"] = 14
     node.cluster.write_configuration(node)
     node.start().cluster.wait_until_ready()
     wait_until(lambda: put(node, "/far/key", bytes(200_000)).status == 200, 30, node.log)

@@ -399,7 +399,7 @@ def test_a_cluster_that_is_younger_than_the_file_is_refused(own_cluster, shared)
 
 def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_cluster, shared):
     mixed = own_cluster()
-    mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "8"}
+    mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
     mixed.start()
     assert "this restore requires version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
 

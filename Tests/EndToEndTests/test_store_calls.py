@@ -5,8 +5,6 @@ import os
 
 import pytest
 import test_revisions
-from support.clients import error_of, make_client
-from support.cluster import wait_until
 from support.rpc import Store, failure, messages
 from test_grpc_access import TAGS, denied
 from test_iam import allow
@@ -221,59 +219,3 @@ def test_parts_have_long_etags(store, target):
     assert failure(lambda: store.CompleteMultipartUpload(upload=upload, parts=[{"number": 1, "etag": LONG[:32]}]))[1] == "InvalidPart"
     assert store.CompleteMultipartUpload(upload=upload, parts=[part]).etag == hashlib.md5(bytes.fromhex(LONG)).hexdigest() + "-1"
     assert store.GetObject(**target).external_parts[0].etag == LONG
-
-
-def test_a_long_etag_matches_nothing_before_the_upgrade(own_cluster):
-    cluster, target, named = own_cluster(1), {"bucket": "older", "key": "k"}, {"Bucket": "older", "Key": "k"}
-    node = cluster.nodes[0]
-    node.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "13"}
-    cluster.start()
-    store, s3 = Store(node.grpc_address), make_client(node)
-    assert not store.GetFeatures().long_etags
-    store.CreateBucket(bucket="older")
-    etag = store.PutObject(object=target).etag
-    assert refusal(store, [{"check": {**target, "conditions": {"if_match": [LONG]}}}]) == (*FAILED, 0)
-    s3.put_object(Bucket="older", Key="other")
-    upload = named | {"UploadId": s3.create_multipart_upload(**named)["UploadId"]}
-    part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1)["ETag"]}
-    for write in (
-        lambda: s3.put_object(**named, IfMatch=LONG, Body=bytes(200_000)), lambda: s3.delete_object(**named, IfMatch=LONG),
-        lambda: s3.copy_object(**named, CopySource=named, MetadataDirective="REPLACE", IfMatch=LONG),
-        lambda: s3.rename_object(**named, RenameSource="other", DestinationIfMatch=LONG),
-        lambda: s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]}, IfMatch=LONG),
-    ):
-        assert error_of(write)[0] == 412
-    assert error_of(lambda: s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part | {"ETag": LONG}]}))[1] == "InvalidPart"
-    answer = s3.delete_objects(Bucket="older", Delete={"Objects": [{"Key": "k", "ETag": LONG}, {"Key": "other"}]})
-    assert (answer["Errors"][0]["Code"], answer["Deleted"]) == ("PreconditionFailed", [{"Key": "other"}])
-    store.PutObject(object={**target, "conditions": {"if_match": [LONG, etag]}})
-    s3.put_object(**named, IfNoneMatch=LONG)
-
-
-@pytest.mark.long
-def test_a_cluster_accepts_them_once_all_members_are_upgraded(own_cluster):
-    cluster, target = own_cluster(2), {"bucket": "mixed", "key": "k"}
-    node, older = cluster.nodes
-    older.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "13"}
-    cluster.start()
-    store = Store(node.grpc_address)
-    features = store.GetFeatures()
-    assert features.coordination and not features.check_empty
-    store.CreateBucket(bucket="mixed")
-    update = retype(target, store.PutObject(object=target).etag)
-    store.Commit(operations=update)
-    store.SetBucketVersioning(bucket="mixed", versioning="ENABLED")
-    put = [{"put": {"object": target, "external": {"description": b"far", "etag": LONG}}}]
-    newer = [update, empty("mixed", "d/") + puts("mixed", ["d/1"]), put, [{"delete": {**target, "conditions": {"if_match": [LONG]}}}]]
-    assert {refusal(store, operations)[0] for operations in newer[:-1]} == {"UNAVAILABLE"}
-
-    assert older.stop() == 0
-    older.environment = {}
-    older.start()
-    cluster.wait_until_ready()
-    wait_until(lambda: all(each.status()["version"] >= 14 for each in cluster.nodes), 60, node.log)
-    assert store.GetFeatures().check_empty
-    for operations in newer:
-        store.Commit(operations=operations)
-    assert {Store(each.grpc_address).Commit(operations=put).results[0].put.etag for each in cluster.nodes} == {LONG}
-    cluster.wait_until_equal()
