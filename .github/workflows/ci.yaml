@@ -19,6 +19,29 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --system --add safe.directory "$PWD"
+      # Package.resolved is not in git, so that each run gets the newest fixes. The cache's key needs it before .build exists.
+      # zstd is installed first because a cache is found only with the compressor that saved it.
+      - name: Choose the versions of the dependencies
+        run: |
+          apt-get update && apt-get install --yes --no-install-recommends zstd
+          swift package --scratch-path /tmp/resolve resolve
+          mkdir -p .build
+          { swift --version 2>&1; dpkg-query --show; } >.build/toolchain.txt
+      # SwiftPM compares paths and file times. The dependencies' sources are cached with their build, so they keep their times. Our own
+      # sources get new times from the checkout, and are compiled again. A release is built from scratch.
+      - if: github.ref_type != 'tag'
+        uses: actions/cache@v4
+        with:
+          key: swift-${{ runner.arch }}-${{ hashFiles('.build/toolchain.txt', 'Package.resolved', 'Package.swift', 'script/packages.sh') }}
+          path: |
+            .build/*-linux-gnu
+            .build/*.yaml
+            .build/artifacts
+            .build/build.db
+            .build/checkouts
+            .build/plugins
+            .build/repositories
+            .build/workspace-state.json
       - run: .ci/run
       - name: Package the tested programs, whose version must match the tag
         if: github.ref_type == 'tag'
