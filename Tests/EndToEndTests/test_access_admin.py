@@ -328,13 +328,6 @@ def test_a_wrong_bucket_name_is_found_before_the_start():
     assert run.returncode == 78 and "RUSTFS_BOOTSTRAP_BUCKETS: bootstrap.bucket_names[1]: is 'a:public'" in run.stderr, run
 
 
-def test_plain_names_under_buckets_get_a_hint(tmp_path):
-    configuration = tmp_path / "server.yaml"
-    configuration.write_text("bootstrap: {buckets: [foo]}")
-    run = subprocess.run([BINARY, "--check-config", "--config", configuration], env={}, capture_output=True, text=True)
-    assert run.returncode == 78 and "bootstrap.bucket_names" in run.stderr and "is ''" not in run.stderr, run
-
-
 def test_a_wrong_policy_is_found_before_the_start(tmp_path):
     configuration = tmp_path / "server.yaml"
     long = document(*[f"arn:aws:s3:::{number:0100}" for number in range(100)])

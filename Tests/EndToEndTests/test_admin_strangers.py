@@ -4,13 +4,11 @@ import json
 import os
 import re
 import socket
-import subprocess
 
 import pytest
 import requests
 from support.admin import check, rustfs_admin
 from support.clients import make_client
-from support.cluster import BINARY
 from support.server import USERS, Server, wait_for, write_configuration
 
 TOKEN, METRICS_TOKEN = "the-token-of-administrators", "the-token-of-prometheus"
@@ -143,9 +141,3 @@ def test_names_need_a_token_and_that_of_the_metrics_only_reads(start, tmp_path):
 
     server.kill()
     assert f'bucket="{alias}"' in server.start().admin("/metrics")[1]
-
-
-def test_the_metrics_token_must_not_be_the_admin_token():
-    environment = {"RUSTFS_ADMIN_TOKEN": TOKEN, "RUSTFS_ADMIN_METRICS_TOKEN": TOKEN}
-    done = subprocess.run([BINARY, "--check-config"], env=environment, capture_output=True, text=True, check=False)
-    assert done.returncode == 78 and "is the admin token" in done.stderr and TOKEN not in done.stderr

@@ -345,24 +345,6 @@ def test_a_directory_keeps_its_node_and_its_engine(cluster):
     cluster.wait_until_ready()
 
 
-@pytest.mark.parametrize("old, new, words", [
-    ("- id: 3", "- id: 2", "metadata.replication.nodes[2].id: the id 2 is used twice"),
-    ("node_id: 1", "node_id: 4", "metadata.replication.node_id: is 4, which is not among the nodes (1, 2, 3)"),
-    ("election_timeout_ms: 1000", "election_timeout_ms: 299", "election_timeout_ms: the election timeout (299 ms) must be at least 3"),
-    ("127.0.0.1:{peer}", "127.0.0.1", "metadata.replication.nodes[1].address: is '127.0.0.1', which has no port"),
-])
-def test_a_list_of_nodes_that_cannot_be_is_refused_by_name(own_cluster, old, new, words):
-    cluster = own_cluster(raft={"election_timeout_ms": 1000, "heartbeat_interval_ms": 100})
-    node = cluster.nodes[0]
-    text = node.configuration_path.read_text()
-    old = old.format(peer=cluster.outer_ports[1])
-    assert old in text
-    node.configuration_path.write_text(text.replace(old, new))
-    code, errors = run_to_end(node)
-    assert code == 78 and str(node.configuration_path) in errors and words in errors, errors
-    assert not node.data.exists()
-
-
 def test_an_even_number_of_nodes_and_an_unreachable_one_are_warned_about(own_cluster):
     cluster = own_cluster(4)
     node, other = cluster.nodes[:2]

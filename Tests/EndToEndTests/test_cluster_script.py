@@ -4,6 +4,7 @@ import stat
 import subprocess
 
 from support.cluster import free_port_row
+from support.namespaces import unshare
 from support.server import ROOT
 
 SERVER = """#!/usr/bin/env python3
@@ -46,7 +47,7 @@ def test_a_process_that_got_the_pid_of_a_dead_node_is_left_alone_and_files_are_n
     first = free_port_row(6)
     command = [ROOT / "script" / "cluster", server, 2, tmp_path / "data", first, first + 2, first + 4, "off"]
     scene = subprocess.run(
-        ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", SCENE, "scene", *map(str, command)],
+        [*unshare("--pid", "--fork", "--kill-child", "--mount-proc"), "bash", "-c", SCENE, "scene", *map(str, command)],
         cwd=tmp_path, capture_output=True, text=True, timeout=60)
     assert scene.stdout.endswith(" lives\n"), scene
     pid, stranger, _ = scene.stdout.split()

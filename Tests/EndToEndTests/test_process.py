@@ -16,6 +16,7 @@ import pytest
 
 from support.clients import error_of, make_client
 from support.disk import SmallDisk
+from support.namespaces import unshare
 from support.server import BINARY, ROOT, Server, wait_for, write_configuration
 
 
@@ -101,26 +102,13 @@ def test_default_credentials_are_warned_about(own_server):
     assert error_of(make_client(own_server).list_buckets)[:2] == (403, "InvalidAccessKeyId")
 
 
-@pytest.mark.parametrize(
-    "text,words",
-    [
-        ("metadata:\n  engine_typo: local\n", ["engine_typo", "2"]),
-        ("metadata:\n  engine_type: remote\n", ["engine_type", "2"]),
-        ("metadata: [1, 2]\n", ["metadata", "1"]),
-        ("s3:\n  address: 'localhost:99999'\n", ["address", "2"]),
-        ("metadata:\n\tengine_type: local\n", ["2"]),
-        ("metadata:\n  engine_type: replicated\n", ["replic"]),
-    ],
-)
-def test_wrong_configurations_are_refused_before_anything_starts(tmp_path, text, words):
+def test_a_wrong_configuration_is_refused_before_anything_starts(tmp_path):
     path = tmp_path / "wrong.yaml"
-    path.write_text(text)
+    path.write_text("metadata:\n  engine_typo: local\n")
     result = subprocess.run(
         [str(BINARY), "--config", str(path), "--data", str(tmp_path / "data")], capture_output=True, text=True, timeout=60
     )
-    assert result.returncode != 0
-    for word in [str(path), *words]:
-        assert word in result.stderr, result.stderr
+    assert result.returncode == 78 and f"{path}:2: metadata.engine_typo: unknown key" in result.stderr, result
     assert not (tmp_path / "data").exists()
 
 
@@ -391,6 +379,7 @@ def test_a_disk_without_room_lets_the_server_start_or_say_why_not(small_disk):
 
 def test_without_proc_the_server_does_not_start_with_the_defaults(tmp_path):
     script = 'mount -t tmpfs none /proc && exec "$0" --data elsewhere'
-    result = subprocess.run(["unshare", "--mount", "--net", "sh", "-c", script, BINARY], cwd=tmp_path, capture_output=True, timeout=20)
+    command = [*unshare("--mount", "--net"), "sh", "-c", script, BINARY]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, timeout=20)
     assert result.returncode == 1 and b"/proc is not mounted" in result.stderr, result
     assert not list(tmp_path.iterdir())

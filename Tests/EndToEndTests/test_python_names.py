@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import grpc
 import pytest
 from support.cluster import wait_until
+from support.namespaces import unshare
 from support.rpc import messages as m
 
 # isort: split
@@ -97,7 +98,7 @@ def test_a_name(scene, tmp_path):
     (tmp_path / "resolv.conf").write_text("nameserver 127.0.0.1\n")
     environment = {key: value for key, value in os.environ.items() if not key.lower().endswith("_proxy")}
     result = subprocess.run(
-        ["unshare", "--net", "--mount", "sh", "-ec", ALONE, tmp_path, sys.executable, "-B", __file__, scene.__name__],
+        [*unshare("--net", "--mount"), "sh", "-ec", ALONE, tmp_path, sys.executable, "-B", __file__, scene.__name__],
         check=False, env=environment, capture_output=True, text=True, timeout=120)
     assert result.returncode == 0, result.stderr
 

@@ -96,6 +96,11 @@ struct ErrorTests {
             "admin:\n  tls: {certificate_file: /dev/null, private_key_file: /dev/null, client_ca_file: /no/such/file}",
             "t.yaml:2: admin.tls.client_ca_file: '/no/such/file' cannot be read"
         ),
+        ("log:\n  access: {target: stdot}", "t.yaml:2: log.access.target: must be off, stdout, a path"),
+        (
+            "log:\n  slow_request_threshold: 5",
+            "t.yaml:2: log.slow_request_threshold: is '5'; it must be off, or a whole number with a unit"
+        ),
         // Contradictions.
         (
             "admin:\n  address: '127.0.0.1:9000'",
@@ -173,6 +178,7 @@ struct ErrorTests {
         ("c:7000", "b:7000", "t.yaml:7: metadata.replication.nodes[2].address: the address b:7000 is used twice"),
         ("c:7000", "c:0", "t.yaml:7: metadata.replication.nodes[2].address: is 'c:0', which needs a port from 1 to 65535"),
         ("c:7000", ":7000", "t.yaml:7: metadata.replication.nodes[2].address: is ':7000', which has no host"),
+        ("c:7000", "c", "t.yaml:7: metadata.replication.nodes[2].address: is 'c', which has no port"),
         (", address: 'c:7000'", "", "t.yaml:7: metadata.replication.nodes[2].address: is missing"),
         (
             "election_timeout_ms: 1000", "election_timeout_ms: 299",
@@ -352,6 +358,28 @@ struct ErrorTests {
             #expect(errors.count == 1)
             #expect(errors.allSatisfy { !$0.contains(secret) })
         }
+    }
+
+    @Test(
+        "A refused token or URL is explained, and not repeated",
+        arguments: [
+            ("admin: {token: open-sesame-please, metrics_token: open-sesame-please}", "is the admin token"),
+            ("log: {access: {target: 'https://127.0.0.1:99999/sesame'}}", "has a port above 65535"),
+            ("log: {access: {target: 'https://user:sesame@127.0.0.1/'}}", "use log.access.token_file"),
+        ])
+    func refusedSecrets(yaml: String, expected: String) {
+        let errors = errors(yaml)
+        #expect(errors.count == 1 && errors[0].contains(expected) && !errors[0].contains("sesame"), "got: \(errors)")
+    }
+
+    @Test(
+        "A single value in place of a section gets advice",
+        arguments: [
+            ("log: {access: stdout}", "access: {target: stdout}"), ("bootstrap: {buckets: [foo]}", "bootstrap.bucket_names"),
+        ])
+    func advice(yaml: String, expected: String) {
+        let errors = errors(yaml)
+        #expect(errors.count == 2 && errors[0].contains("not a single value") && errors[1].contains(expected), "got: \(errors)")
     }
 
     @Test("A certificate without its key, a key without its certificate and unreadable files are refused")
