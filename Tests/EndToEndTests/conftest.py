@@ -33,6 +33,9 @@ os.environ["RUSTFS_GRPC_ADDRESS"] = "127.0.0.1:0"
 CEPH_SOCKET = pytest.StashKey()
 support.cluster.POLL_SECONDS_MAX = 0.1
 support.cluster.IS_PATIENT = True
+# Even a lone node waits for an election timeout at each start. It has no peer to miss, so a short one is safe on the slowest host.
+# A test that adds members to such a cluster sets the timeout itself.
+support.cluster.LONE_NODE_RAFT = {"election_timeout_ms": 300}
 # boto3 spends much of a request in these two pure functions, mostly on arguments that it has seen before.
 botocore.parsers.DEFAULT_TIMESTAMP_PARSER = functools.lru_cache(4096)(botocore.parsers.DEFAULT_TIMESTAMP_PARSER)
 botocore.useragent.sanitize_user_agent_string_component = functools.lru_cache(botocore.useragent.sanitize_user_agent_string_component)

@@ -119,7 +119,7 @@ def test_a_user_that_is_missing_after_an_upgrade_needs_a_new_secret(tmp_path):
 
 
 def test_an_item_is_removed_when_the_last_node_that_had_it_is_replaced(own_cluster):
-    cluster = own_cluster(1)
+    cluster = own_cluster(1, raft={"election_timeout_ms": 1000})
     (old,) = cluster.nodes
     configure(old, users=[user(OLD), user(OLD, "dropped")])
     wait_until_applied(cluster.start().nodes[0])

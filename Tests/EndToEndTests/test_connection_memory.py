@@ -71,7 +71,7 @@ def bytes_per_connection(server, use):
         return (sizes[1] - sizes[0]) // 100
 
 
-@pytest.mark.parametrize("tls", [False, True])
+@pytest.mark.parametrize("tls", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_an_idle_connection_does_not_keep_the_buffers_of_its_transfers(start, tls):
     server, body = start(tls), os.urandom(2 * MIB)
     assert client(server).request("PUT", "/bucket/large", body=body).status == 200

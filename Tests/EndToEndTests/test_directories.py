@@ -23,7 +23,7 @@ class Site:
 
     def launch(self):
         self.node.data = self.paths["data_dir"]
-        self.cluster.raft = {"max_log_entries": 100, **{setting: self.paths[setting] for setting in ("log_dir", "snapshot_dir")}}
+        self.cluster.raft |= {"max_log_entries": 100, **{setting: self.paths[setting] for setting in ("log_dir", "snapshot_dir")}}
         self.cluster.extra = "  local:\n" + "".join(f"    {setting}: {self.paths[setting]}\n" for setting in ("kv_path", "mx_path"))
         self.cluster.write_configuration(self.node, engine=self.engine)
         self.node.log_path.unlink(missing_ok=True)
@@ -145,7 +145,7 @@ def test_an_old_store_is_refused_after_a_stop_with_a_replaced_start_counter(site
     own.refuses("kv_path", "is older")
 
 
-@pytest.mark.parametrize("engine", ["local", "replicated"])
+@pytest.mark.parametrize("engine", ["local", pytest.param("replicated", marks=pytest.mark.long)])
 def test_a_worker_fails_until_the_bodies_are_back_in_place(site, tmp_path, engine):
     own = site(engine).put("first")
 

@@ -302,7 +302,7 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     wait_until(lambda: list(outside.segments()) == kept, 60, "the second sweep")
 
 
-@pytest.mark.parametrize("cause", ["stopped", "failing", "slow"])
+@pytest.mark.parametrize("cause", ["slow", *(pytest.param(cause, marks=pytest.mark.long) for cause in ("stopped", "failing"))])
 def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(start, outside, cause):
     # Three hours last twelve seconds for the heir, so that a busy machine may delay a key.
     heir = start(engine="local", extra=stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 96}\n")

@@ -25,6 +25,8 @@ PORTS_OF_PROCESS = 1000
 POLL_SECONDS_MAX = 0.02
 # Whether requests wait for a node that is starting or slow. Chaos and the benchmarks must see those, so only the tests set it.
 IS_PATIENT = False
+# Raft settings for a cluster that begins with one node. Chaos and the benchmarks measure the defaults, so only the tests set any.
+LONE_NODE_RAFT = {}
 OPEN_CLUSTERS = weakref.WeakSet()
 
 
@@ -209,7 +211,8 @@ class Cluster:
 
     def __init__(self, directory, count=3, proxied=False, raft=None, storage=None, replication=None, data_directories=None, seed=0, admin=None, security=None, extra=""):
         self.directory = pathlib.Path(directory)
-        self.raft, self.storage, self.replication = raft or {}, storage or {}, replication or {}
+        self.raft = (LONE_NODE_RAFT if count == 1 else {}) | (raft or {})
+        self.storage, self.replication = storage or {}, replication or {}
         self.admin = admin or {}
         self.extra = extra
         # The proxy tells nodes by their hellos, which a secret would hide from it.
