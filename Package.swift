@@ -431,7 +431,7 @@ for target in package.targets {
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
 
-// Only CRocksDBLogger reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
+// Only CRocksDBLogger reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/reference/build.md).
 for target in package.targets where target.name == "CRocksDBLogger" {
     let prefix = Context.environment["RUSTFS_ROCKSDB_PREFIX"] ?? ""
     let root = prefix.isEmpty ? "/usr" : prefix

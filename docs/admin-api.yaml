@@ -9,11 +9,11 @@ info:
     operations to the leader.
 
     Paths with an empty `security` list are open to every client that can reach the address. To keep web pages in a browser from
-    reading them, a request without TLS must have a `Host` that an outsider cannot own (see operations/admin.md). Otherwise the
+    reading them, a request without TLS must have a `Host` that an outsider cannot own (see docs/reference/admin.md). Otherwise the
     response is 421 with the code `UnknownHost`.
 
     `/metrics` and `/metadata/status` name buckets, accounts and stores only to administrators and to the holder of
-    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see operations/monitor.md).
+    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see docs/guide/monitor.md).
 
     `POST /join` requires a join token, and accepts no other credentials.
     All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
@@ -984,7 +984,7 @@ components:
       properties:
         id: { type: integer }
         account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
-        holder: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
+        holder: { type: string, description: "Who made the change. docs/reference/watch.md lists the forms." }
         user: { type: string, description: "Whom it counts against: ACCOUNT/user/ID, ACCOUNT/role/ID, or * for a root user's federated users." }
         ttl_ms: { type: integer }
         remaining_ms: { type: integer }
@@ -1544,7 +1544,7 @@ components:
                     key: { type: string }
                     value: { type: string }
               revision: { type: integer, description: Absent for changes to buckets and for changes from before cluster version 11. }
-              actor: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
+              actor: { type: string, description: "Who made the change. docs/reference/watch.md lists the forms." }
         position: { type: string, description: All changes up to this position have been reported. }
     Lag:
       type: object
@@ -1660,7 +1660,7 @@ components:
             type: object
             required: [name, setting, state, expires, expires_in_seconds, serial]
             properties:
-              name: { type: string, description: "Such as `s3` or `store_ca/NAME`. operations/certificates.md lists them all." }
+              name: { type: string, description: "Such as `s3` or `store_ca/NAME`. docs/reference/certificates.md lists them all." }
               setting: { type: string, description: The configuration key of its file. }
               state: { type: string, enum: [valid, expiring, expired] }
               expires: { type: string, description: An RFC 3339 time. }
@@ -1721,7 +1721,7 @@ components:
               can_take_over: { type: boolean, description: It lacks nothing that the voters have. Absent for readers. }
               lacks:
                 type: array
-                description: What it would need to serve everything as a voter. docs/operations/takeover.md lists the codes.
+                description: What it would need to serve everything as a voter. docs/reference/takeover.md lists the codes.
                 items:
                   type: object
                   required: [code, message]
@@ -1734,7 +1734,7 @@ components:
               fitness: { type: string, enum: [short_of_space, without_bodies, full, stalled], description: Absent while its disks are sound. }
               problems:
                 type: array
-                description: Why the member is not healthy. docs/operations/monitor.md lists the codes.
+                description: Why the member is not healthy. docs/guide/monitor.md lists the codes.
                 items:
                   type: object
                   required: [code, message]

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Checks what a build needs before it starts (docs/operations/build.md). script/packages.sh sources this file.
+# Checks what a build needs before it starts (docs/reference/build.md). script/packages.sh sources this file.
 
 # The compiler that SwiftPM uses, since PATH may have another clang or none.
 toolchain_clang() {
@@ -30,7 +30,7 @@ require_without_apt() {
     done
     if ((${#unknown[@]})); then echo "There is no apt. Assuming that you have the equivalents of Debian's ${unknown[*]}." >&2; fi
     ((${#missing[@]})) || return 0
-    echo "There is no apt. Install your system's equivalents of these Debian packages (docs/operations/build.md):" >&2
+    echo "There is no apt. Install your system's equivalents of these Debian packages (docs/reference/build.md):" >&2
     printf '  %s\n' "${missing[@]}" >&2
     return 1
 }
@@ -66,7 +66,7 @@ require_rocksdb() {
         return 0
     fi
     cat >&2 <<'END'
-Install RocksDB 7.8 to 10 with its static library (docs/operations/build.md). For example:
+Install RocksDB 7.8 to 10 with its static library (docs/reference/build.md). For example:
   micromamba create --yes --prefix "$HOME/rocksdb" --channel conda-forge rocksdb=10
   export RUSTFS_ROCKSDB_PREFIX=$HOME/rocksdb
 END

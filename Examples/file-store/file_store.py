@@ -7,7 +7,7 @@ Install the Python client, create an unversioned bucket, and use it like this:
     store.get("greeting")
     store.collect()  # regularly
 
-Several processes may share the folder and the bucket. docs/grpc.md explains the design.
+Several processes may share the folder and the bucket. docs/reference/grpc.md explains the design.
 """
 
 import hashlib

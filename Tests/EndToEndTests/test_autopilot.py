@@ -1,4 +1,4 @@
-"""Joining by token, spares and readers (docs/operations/autopilot.md)."""
+"""Joining by token, spares and readers (docs/reference/autopilot.md)."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The commands of docs/operations/backup.md and of the packaged jobs, run by an unprivileged user."""
+"""The commands of docs/reference/backup.md and of the packaged jobs, run by an unprivileged user."""
 
 import contextlib
 import json
@@ -24,7 +24,7 @@ from support.keyring import encryption_section
 from support.outside import stores_section
 from support.server import Server, write_configuration
 
-MANUAL = (ROOT / "docs/operations/backup.md").read_text()
+MANUAL = (ROOT / "docs/reference/backup.md").read_text()
 TOKEN = secrets.token_hex(32)
 AS_USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.getuid() == 0 else []
 # Root's TMPDIR may be closed to that user.

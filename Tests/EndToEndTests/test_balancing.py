@@ -1,4 +1,4 @@
-"""docs/operations/balance.md: readiness, draining, slow leaders and tenants, behind an HAProxy set up as the page says."""
+"""docs/reference/balance.md: readiness, draining, slow leaders and tenants, behind an HAProxy set up as the page says."""
 
 import contextlib
 import http.client

@@ -88,7 +88,7 @@ def test_awscli(server, tree, tmp_path):
 
 
 def test_boto3_bridges_a_restart_with_the_retries_that_the_documents_advise(own_cluster):
-    """With its defaults it does not (docs/operations/cluster.md)."""
+    """With its defaults it does not (docs/reference/cluster.md)."""
     cluster = own_cluster().start()
     node = cluster.nodes[0]
     client = make_client(

@@ -37,10 +37,10 @@ def wait_for(node, severity, check, nodes, words, *options):
 
 def test_every_page_that_the_doctor_names_exists():
     sources = "".join(path.read_text() for path in (ROOT / "Sources" / "Interfaces" / "Doctor").iterdir())
-    links = re.findall(r'"([\w-]+\.md)(?:#([\w-]+))?"', sources)
+    links = re.findall(r'"(docs/\w+/[\w-]+\.md)(?:#([\w-]+))?"', sources)
     assert len(links) > 20
     for page, fragment in links:
-        headings = re.findall(r"^#+ (.*)", (ROOT / "docs" / "operations" / page).read_text(), re.MULTILINE)
+        headings = re.findall(r"^#+ (.*)", (ROOT / page).read_text(), re.MULTILINE)
         assert not fragment or fragment in [each.lower().replace(" ", "-") for each in headings], page
 
 

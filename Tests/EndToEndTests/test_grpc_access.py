@@ -260,7 +260,7 @@ def test_an_object_may_go_where_its_tag_is_demanded(store, grant, bucket):
     mover = grant(
         allow("s3:*", bucket, f"{bucket}/in/*"),
         allow(["s3:PutObject", "s3:PutObjectTagging"], f"{bucket}/out/*", Condition={"StringEquals": {"s3:RequestObjectTag/scan": "clean"}}))
-    # Its request is decided before the object is known, and names no tag (docs/access.md).
+    # Its request is decided before the object is known, and names no tag (docs/reference/access.md).
     assert denied(lambda: mover.RenameObject(bucket=bucket, key="in/x", new_key="out/x"))
     assert mover.RenamePrefix(bucket=bucket, prefix="in/", new_prefix="out/").count == 1
 

@@ -1,4 +1,4 @@
-"""Listing and fetching the writes that a promotion has given up (docs/operations/lost-writes.md)."""
+"""Listing and fetching the writes that a promotion has given up (docs/troubleshooting/lost-writes.md)."""
 
 import base64
 import fcntl

@@ -139,7 +139,7 @@ def test_every_metric_of_a_rule_is_on_the_page(cluster):
 
 
 def test_every_alert_names_a_page_that_helps_and_all_such_pages_exist():
-    link = r"See (docs/operations/[\w.-]+)(?:#([\w-]+))?"
+    link = r"See (docs/\w+/[\w-]+\.md)(?:#([\w-]+))?"
     for group in yaml.safe_load(RULES.read_text())["groups"]:
         for rule in group["rules"]:
             assert re.search(link + "$", rule["annotations"]["description"]), rule["alert"]

@@ -1,4 +1,4 @@
-"""What operators do with outside stores, following docs/operations/outside-store.md."""
+"""What operators do with outside stores, following docs/reference/outside-store.md."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""docs/proxies.md: nginx, set up as the document says."""
+"""docs/reference/proxies.md: nginx, set up as the document says."""
 
 import os
 import re
@@ -22,7 +22,7 @@ def nginx(server, tmp_path):
         check=True, capture_output=True,
     )
     port, = free_ports(1)
-    text = re.search(r"```nginx\n(.*?)```", (ROOT / "docs/proxies.md").read_text(), re.DOTALL)[1]
+    text = re.search(r"```nginx\n(.*?)```", (ROOT / "docs/reference/proxies.md").read_text(), re.DOTALL)[1]
     text = text.replace("192.168.1.101:9000", "{}:{}".format(*server.address))
     text = re.sub(r"\n *server 192\.168.*", "", text)
     text = text.replace("listen 443", f"listen 127.0.0.1:{port}").replace("/etc/nginx/", f"{tmp_path}/")

@@ -54,9 +54,9 @@ def test_the_tour(cluster, tmp_path):
     for port, node in zip((9200, 9201, 9202), cluster.nodes):
         assert f"127.0.0.1:{port}" in code
         code = code.replace(f"127.0.0.1:{port}", node.grpc_address)
-    # docs/tour.md leaves its bucket behind, and node 3 dead.
+    # docs/guide/tour.md leaves its bucket behind, and node 3 dead.
     with connect(*cluster.nodes) as earlier:
-        earlier.create_bucket(re.search(r"s3 mb s3://(\S+)", (ROOT / "docs" / "tour.md").read_text())[1])
+        earlier.create_bucket(re.search(r"s3 mb s3://(\S+)", (ROOT / "docs/guide/tour.md").read_text())[1])
     cluster.nodes[2].kill()
     tour = subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(tmp_path)}, capture_output=True, text=True,

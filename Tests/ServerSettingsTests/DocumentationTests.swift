@@ -9,11 +9,11 @@ enum RepositoryFiles {
     }
 }
 
-@Suite("docs/configuration.md is the configuration's reference")
+@Suite("docs/reference/configuration.md is the configuration's reference")
 struct DocumentationTests {
     /// The rows `| `key` | … |` of all tables, by key.
     private func documentedRows() throws -> [String: [String]] {
-        let text = try String(contentsOfFile: RepositoryFiles.path("docs/configuration.md"), encoding: .utf8)
+        let text = try String(contentsOfFile: RepositoryFiles.path("docs/reference/configuration.md"), encoding: .utf8)
         var rows: [String: [String]] = [:]
         for line in text.split(separator: "\n") where line.hasPrefix("| `") {
             let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }

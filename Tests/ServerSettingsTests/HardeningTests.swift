@@ -2,7 +2,7 @@ import Foundation
 import ServerSettings
 import Testing
 
-@Suite("A configuration that is weaker than docs/operations/harden.md advises brings a warning")
+@Suite("A configuration that is weaker than docs/reference/harden.md advises brings a warning")
 struct HardeningTests {
     private static let keys = "s3:\n  access_key: an-operator\n  secret_key: a-secret-of-tests\n"
     private static let address = "  address: '10.0.0.1:9000'\n"
@@ -13,7 +13,7 @@ struct HardeningTests {
 
     @Test("Each warning leads to a heading of the page")
     func anchors() throws {
-        let page = try String(contentsOfFile: RepositoryFiles.path("docs/operations/harden.md"), encoding: .utf8)
+        let page = try String(contentsOfFile: RepositoryFiles.path("docs/reference/harden.md"), encoding: .utf8)
         let headings = page.split(separator: "\n").filter { $0.hasPrefix("## ") }.map { $0.dropFirst(3).lowercased() }
         for topic in HardeningTopic.allCases { #expect(headings.contains(topic.rawValue)) }
     }
@@ -49,7 +49,7 @@ struct HardeningTests {
         for secret in ["a-secret-of-tests", "a-token-of-sixteen"] { #expect(!"\(advice)".contains(secret)) }
         for (line, topic) in zip(advice, topics) {
             #expect("\(line)".hasPrefix("no-such-file.yaml:") && "\(line)".contains(": warning: "), "\(line)")
-            #expect("\(line)".hasSuffix("(docs/operations/harden.md#\(topic.rawValue))"))
+            #expect("\(line)".hasSuffix("(docs/reference/harden.md#\(topic.rawValue))"))
         }
     }
 

@@ -1,4 +1,4 @@
-# The configuration of all nodes of compose.yaml. Every key is described in docs/configuration.md.
+# The configuration of all nodes of compose.yaml. Every key is described in docs/reference/configuration.md.
 metadata:
   engine_type: replicated
   replication:

@@ -1,4 +1,4 @@
-# Three nodes on one machine: docs/operations/install.md. script/package fills in the version.
+# Three nodes on one machine: docs/guide/install.md. script/package fills in the version.
 x-environment: &environment
   RUSTFS_ACCESS_KEY: ${RUSTFS_ACCESS_KEY:?set it in .env}
   RUSTFS_SECRET_KEY: ${RUSTFS_SECRET_KEY:?set it in .env}
@@ -13,7 +13,7 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
-  # By default, Docker never rotates a log. This one holds the audit trail: docs/operations/audit.md.
+  # By default, Docker never rotates a log. This one holds the audit trail: docs/reference/audit.md.
   logging:
     driver: json-file
     options: {max-size: 100m, max-file: "10"}

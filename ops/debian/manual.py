@@ -79,4 +79,4 @@ for command in commands(program):
         if argument not in common:
             explain(argument)
 print(".SH SEE ALSO")
-prose("/usr/share/doc/rustfs-metadata/docs contains the full manual. Start with operations/install.md.")
+prose("/usr/share/doc/rustfs-metadata/docs contains the full manual. Start with guide/install.md.")

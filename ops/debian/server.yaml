@@ -1,4 +1,4 @@
-# All settings: /usr/share/doc/rustfs-metadata/docs/configuration.md. Examples: /usr/share/doc/rustfs-metadata/ops/examples.
+# All settings: /usr/share/doc/rustfs-metadata/docs/reference/configuration.md. Examples: /usr/share/doc/rustfs-metadata/ops/examples.
 # The keys of the root account are in /etc/rustfs-metadata/credentials.
 # After a change: systemctl restart rustfs-metadata
 data_dir: /var/lib/rustfs-metadata

@@ -1,4 +1,4 @@
-# One server on one machine. Every key is described in docs/configuration.md; all of them are optional.
+# One server on one machine. Every key is described in docs/reference/configuration.md; all of them are optional.
 data_dir: /var/lib/rustfs-metadata
 
 s3:
@@ -21,7 +21,7 @@ admin:
 #   certificate_file: /etc/rustfs-metadata/server.crt
 #   private_key_file: /etc/rustfs-metadata/server.key
 
-# Keys for encrypted objects; see docs/operations/encryption.md. Keep a copy apart from your backups.
+# Keys for encrypted objects; see docs/reference/encryption.md. Keep a copy apart from your backups.
 # encryption:
 #   keyring_file: /etc/rustfs-metadata/keyring
 

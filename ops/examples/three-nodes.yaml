@@ -1,5 +1,5 @@
 # One node of a cluster of three machines. The file is the same on all of them, but for node_id.
-# Every key is described in docs/configuration.md. What is not here has a default that fits most clusters.
+# Every key is described in docs/reference/configuration.md. What is not here has a default that fits most clusters.
 #
 # Secrets are in files of their own, which only the server's user may read (chown root:rustfs, chmod 640):
 #   openssl rand -hex 32 >cluster-secret     # the same on all nodes; so are the next two
@@ -19,7 +19,7 @@ s3:
   #     canonical_id: invoices
   #     display_name: Invoices
 
-# Of the S3 endpoint. The certificate names what clients connect to (docs/operations/cluster.md#how-clients-reach-the-nodes).
+# Of the S3 endpoint. The certificate names what clients connect to (docs/reference/cluster.md#how-clients-reach-the-nodes).
 tls:
   certificate_file: /etc/rustfs-metadata/server.crt
   private_key_file: /etc/rustfs-metadata/server.key

@@ -1,4 +1,4 @@
-# See docs/operations/install.md#kubernetes. The objects have fixed names, so give each cluster its own namespace.
+# See docs/guide/install.md#kubernetes. The objects have fixed names, so give each cluster its own namespace.
 image:
   repository: localhost/rustfs-metadata
   # The default is the chart's version.
@@ -13,7 +13,7 @@ storage:
   className: ""
 resources:
   requests: {cpu: 500m, memory: 1Gi}
-# Settings for all members and readers (docs/configuration.md). A change restarts the pods one at a time.
+# Settings for all members and readers (docs/reference/configuration.md). A change restarts the pods one at a time.
 # With `openid`, the pods find the CA of Kubernetes in /etc/kubernetes-ca/ca.crt.
 config: {}
 # Secrets to mount at /etc/rustfs-secrets/NAME, for settings that name files, such as tls.certificate_file.

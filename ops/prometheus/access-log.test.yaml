@@ -16,7 +16,7 @@ tests:
               summary: Node a has dropped lines of its access log
               description: >-
                 The target is failing or too slow. `rustfs-admin worker list` on that node shows the cause.
-                See docs/operations/audit.md#when-the-target-falls-behind
+                See docs/reference/audit.md#when-the-target-falls-behind
       - {eval_time: 75m, alertname: MetadataAccessLogIncomplete}
   - name: The log drops lines
     interval: 5m
@@ -30,4 +30,4 @@ tests:
           - exp_labels: {severity: warning, job: rustfs-metadata, instance: a}
             exp_annotations:
               summary: Node a has dropped lines of its log, which may include audit lines
-              description: The reader of its standard error is stuck or gone, or the disk is full. See docs/operations/monitor.md#the-log
+              description: The reader of its standard error is stuck or gone, or the disk is full. See docs/guide/monitor.md#the-log

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, certificate: peer, severity: warning}
             exp_annotations:
               summary: The peer certificate of node a is due for renewal
-              description: Check the job that renews it. See docs/operations/certificates.md#expiry
+              description: Check the job that renews it. See docs/reference/certificates.md#expiry
       - {eval_time: 10m, alertname: MetadataCertificateExpiryImminent}
       - eval_time: 30m
         alertname: MetadataCertificateExpiryImminent
@@ -24,7 +24,7 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, certificate: peer, severity: critical}
             exp_annotations:
               summary: The peer certificate of node a expires within a day, or has expired
-              description: New connections fail once it has expired. See docs/operations/certificates.md#expiry
+              description: New connections fail once it has expired. See docs/reference/certificates.md#expiry
       - {eval_time: 35m, alertname: MetadataCertificateExpiring}
       - {eval_time: 35m, alertname: MetadataCertificateExpiryImminent}
 
@@ -40,4 +40,4 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, certificate: s3, severity: warning}
             exp_annotations:
               summary: Node a cannot load its new s3 certificate
-              description: Fix the files before the node restarts. See docs/operations/certificates.md#refused-files
+              description: Fix the files before the node restarts. See docs/reference/certificates.md#refused-files

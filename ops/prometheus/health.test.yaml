@@ -16,7 +16,7 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, disk: kv_path, severity: warning}
             exp_annotations:
               summary: The disk of kv_path on a is almost full
-              description: Delete objects, or add space, before writes fail. See docs/operations/full-disk.md
+              description: Delete objects, or add space, before writes fail. See docs/troubleshooting/free-space.md
       - {eval_time: 12m, alertname: MetadataDiskFull}
       - eval_time: 20m
         alertname: MetadataDiskFull
@@ -24,7 +24,7 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, disk: kv_path, severity: critical}
             exp_annotations:
               summary: The disk of kv_path on a is full
-              description: Some or all writes fail. Delete objects, or add space. See docs/operations/full-disk.md
+              description: Some or all writes fail. Delete objects, or add space. See docs/troubleshooting/free-space.md
       - {eval_time: 20m, alertname: MetadataDiskLow}
       - {eval_time: 20m, alertname: MetadataNodeUnhealthy}
   - name: a disk that fills quickly is reported, unless most of it is free
@@ -47,7 +47,7 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, disk: kv_path, severity: warning}
             exp_annotations:
               summary: The disk of kv_path on a will be full within a day
-              description: That is the trend of the last six hours. Find out what is growing, or add space. See docs/operations/full-disk.md
+              description: That is the trend of the last six hours. Find out what is growing, or add space. See docs/troubleshooting/free-space.md
   - name: server errors are reported, unless they are 501, a small share, very few or one burst
     interval: 1m
     input_series:
@@ -68,11 +68,11 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: 10% of the S3 requests on a fail
-              description: The node's log has the causes. See docs/operations/monitor.md#requests-fail
+              description: The node's log has the causes. See docs/guide/monitor.md#requests-fail
       - eval_time: 10m
         alertname: MetadataGRPCErrors
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: 10% of the gRPC calls on a fail
-              description: The node's log has the causes. See docs/operations/monitor.md#requests-fail
+              description: The node's log has the causes. See docs/guide/monitor.md#requests-fail

@@ -16,7 +16,7 @@ tests:
               summary: Node a has found damage in its bodies
               description: >-
                 A single node has no other copy. `rustfs-admin metadata verify --deep` shows what is affected.
-                See docs/operations/damaged-store.md#a-single-node
+                See docs/troubleshooting/damaged-store.md#a-single-node
       - {eval_time: 2m, alertname: MetadataSingleNodeDamaged}
 
   - name: one node of three knows no leader for long, which concerns that node alone
@@ -41,7 +41,7 @@ tests:
               summary: The cluster has no leader
               description: >-
                 No responding node knows of a leader. Writes and linearizable reads fail until a majority of the voters reconnects.
-                See docs/operations/lose-the-quorum.md
+                See docs/troubleshooting/lose-the-quorum.md
   - name: a node is down
     interval: 10s
     input_series:
@@ -57,7 +57,7 @@ tests:
               summary: 'Node a:9100 is not responding'
               description: >-
                 Losing another node may break the quorum. Check that the process is running and that its disk and network work.
-                See docs/operations/lose-a-node.md
+                See docs/troubleshooting/nodes.md
   - name: a node is not ready
     interval: 30s
     input_series:
@@ -72,7 +72,7 @@ tests:
               summary: Node a is not ready
               description: >-
                 The node responds but is not serving requests. GET /metadata/status shows the reason.
-                See docs/operations/cluster.md#health-checks-and-status
+                See docs/reference/cluster.md#health-checks-and-status
   - name: a problem that two nodes report is one alert, and one that has its own alert is none
     interval: 10s
     input_series:
@@ -90,7 +90,7 @@ tests:
               summary: 'Node 3 is not healthy: cloned'
               description: >-
                 Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
-                See docs/operations/monitor.md#a-member-is-not-healthy
+                See docs/guide/monitor.md#a-member-is-not-healthy
   - name: a node lacks the master key
     interval: 10s
     input_series:
@@ -106,7 +106,7 @@ tests:
               summary: Node a rejects all users
               description: >-
                 It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
-                See docs/operations/users.md#users-are-rejected
+                See docs/reference/users.md#users-are-rejected
   - name: a node is far behind for a minute
     interval: 10s
     input_series:
@@ -122,7 +122,7 @@ tests:
               summary: Node 2 is 1001 entries behind
               description: >-
                 The node does not count towards the quorum for new writes until it catches up.
-                See docs/operations/admin.md#check-the-status
+                See docs/reference/admin.md#check-the-status
   - name: writes are slow on the whole, whichever node was asked
     interval: 10s
     input_series:
@@ -139,7 +139,7 @@ tests:
               summary: 'Writes take 235ms (p99)'
               description: >-
                 Check the log's write latency (rustfs_metadata_log_write_duration_seconds), follower lag and the load.
-                See docs/operations/tune.md
+                See docs/reference/tune.md
   - name: the log's disk is slow on one node
     interval: 10s
     input_series:
@@ -157,7 +157,7 @@ tests:
               summary: "The log disk on a takes 235ms per write (p99)"
               description: >-
                 Every write waits for the disks of a majority. A leader whose disk stalls steps down.
-                See docs/operations/tune.md
+                See docs/reference/tune.md
   - name: leaders come and go
     interval: 1m
     input_series:
@@ -172,7 +172,7 @@ tests:
               summary: Node a has seen 7 leaders in ten minutes
               description: >-
                 Elections are caused by lost connections, process pauses and slow disks.
-                See docs/operations/tune.md
+                See docs/reference/tune.md
       - {eval_time: 18m, alertname: MetadataLeaderChanges}
   - name: a node restarts itself
     interval: 1m
@@ -189,7 +189,7 @@ tests:
               description: >-
                 It ran out of disk space or file descriptors, took part in a promotion, or is a reader that had to join again.
                 The log shows the cause.
-                See docs/operations/stop-and-restart.md#when-storage-fails
+                See docs/reference/stop-and-restart.md#when-storage-fails
       - {eval_time: 36m, alertname: MetadataSelfRestarts}
   - name: bodies are missing for long
     interval: 1m
@@ -207,7 +207,7 @@ tests:
               summary: Node a lacks 3 object bodies
               description: >-
                 Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
-                See docs/operations/cluster.md#troubleshooting
+                See docs/reference/cluster.md#troubleshooting
   - name: orphaned bodies are held back
     interval: 1m
     input_series:
@@ -222,7 +222,7 @@ tests:
               summary: Node a is holding back 40 orphaned bodies
               description: >-
                 The node's metadata may not belong with these bodies. They are kept until an operator decides what to do.
-                See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
+                See docs/troubleshooting/lose-a-disk.md#orphaned-bodies-are-held-back
   - name: many S3 requests have wrong keys, whichever way they are wrong
     interval: 1m
     input_series:
@@ -240,7 +240,7 @@ tests:
               summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#failed-authentication
+                See docs/guide/monitor.md#failed-authentication
   - name: wrong keys by gRPC count alone, and together with those by S3
     interval: 1m
     input_series:
@@ -257,13 +257,13 @@ tests:
               summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#failed-authentication
+                See docs/guide/monitor.md#failed-authentication
           - exp_labels: {job: rustfs-metadata, instance: b, severity: warning}
             exp_annotations:
               summary: Node b has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/operations/monitor.md#failed-authentication
+                See docs/guide/monitor.md#failed-authentication
   - name: strangers knock at the port of the peers
     interval: 1m
     input_series:
@@ -278,7 +278,7 @@ tests:
               summary: 30 connections to the peer port of a have failed to authenticate in ten minutes
               description: >-
                 Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
-                See docs/operations/monitor.md#failed-authentication
+                See docs/guide/monitor.md#failed-authentication
   - name: a webhook takes no events
     interval: 5m
     input_series:
@@ -294,7 +294,7 @@ tests:
               summary: The webhook hook has not accepted events for 15m 0s
               description: >-
                 Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
-                See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
       - {eval_time: 90m, alertname: MetadataNotificationsExpiring}
       - eval_time: 110m
         alertname: MetadataNotificationsExpiring
@@ -304,7 +304,7 @@ tests:
               summary: Events for the webhook hook have used 62.5% of their retention
               description: >-
                 At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
-                See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
   - name: a webhook has missed events
     interval: 5m
     input_series:
@@ -319,7 +319,7 @@ tests:
               summary: The webhook hook has missed events
               description: >-
                 The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
-                See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
   - name: either limit of a quota counts from 90%
     interval: 1m
     input_series:
@@ -339,13 +339,13 @@ tests:
               summary: The quota of bucket photos is at least 90% used
               description: >-
                 Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-                See docs/operations/quotas.md#a-quota-is-nearly-full
+                See docs/reference/quotas.md#a-quota-is-nearly-full
           - exp_labels: {job: rustfs-metadata, scope: account, name: alice, severity: warning}
             exp_annotations:
               summary: The quota of account alice is at least 90% used
               description: >-
                 Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-                See docs/operations/quotas.md#a-quota-is-nearly-full
+                See docs/reference/quotas.md#a-quota-is-nearly-full
   - name: so does either use of an allowance
     interval: 1m
     input_series:
@@ -376,7 +376,7 @@ tests:
               summary: Account alice has used at least 90% of its leases
               description: >-
                 Its requests for more fail once the limit is reached.
-                See docs/operations/quotas.md#an-account-is-near-a-limit
+                See docs/reference/quotas.md#an-account-is-near-a-limit
       - {eval_time: 24m, alertname: MetadataClientMemoryShort}
       - eval_time: 25m
         alertname: MetadataClientMemoryShort
@@ -386,7 +386,7 @@ tests:
               summary: Requests keep waiting for memory on a
               description: >-
                 An account has used up its share. Look for slow clients, or raise s3.limits.max_buffer_bytes.
-                See docs/operations/tune.md
+                See docs/reference/tune.md
       - {eval_time: 69m, alertname: MetadataPartTasksBehind}
       - eval_time: 70m
         alertname: MetadataPartTasksBehind
@@ -396,7 +396,7 @@ tests:
               summary: Background work on parts is behind
               description: >-
                 The space of deleted objects is freed late. Check the leader's log and load.
-                See docs/operations/monitor.md#prometheus
+                See docs/guide/monitor.md#prometheus
   - name: a clock jumps
     interval: 1m
     input_series:
@@ -411,7 +411,7 @@ tests:
               summary: The clock of a is in doubt
               description: >-
                 Objects expire late and retentions last longer until the clock is fixed or confirmed.
-                See docs/operations/lifecycle.md#a-clock-is-wrong
+                See docs/reference/lifecycle.md#a-clock-is-wrong
   - name: encryption keys are unavailable for more than a moment
     interval: 1m
     input_series:
@@ -426,4 +426,4 @@ tests:
               summary: Node a cannot use some encryption keys
               description: >-
                 Requests that need these keys fail. `rustfs-admin encryption status` names the cause.
-                See docs/operations/encryption.md#when-something-goes-wrong
+                See docs/reference/encryption.md#when-something-goes-wrong

@@ -1,4 +1,4 @@
-# Alerts for rustfs-metadata. Prometheus: rule_files. The job is called rustfs-metadata; see docs/operations/monitor.md.
+# Alerts for rustfs-metadata. Prometheus: rule_files. The job is called rustfs-metadata; see docs/guide/monitor.md.
 groups:
   - name: rustfs-metadata
     rules:
@@ -11,7 +11,7 @@ groups:
           summary: The cluster has no leader
           description: >-
             No responding node knows of a leader. Writes and linearizable reads fail until a majority of the voters reconnects.
-            See docs/operations/lose-the-quorum.md
+            See docs/troubleshooting/lose-the-quorum.md
 
       # The quorum does not depend on learners: see MetadataLearnerDown.
       - alert: MetadataNodeDown
@@ -25,7 +25,7 @@ groups:
           summary: "Node {{ $labels.instance }} is not responding"
           description: >-
             Losing another node may break the quorum. Check that the process is running and that its disk and network work.
-            See docs/operations/lose-a-node.md
+            See docs/troubleshooting/nodes.md
 
       - alert: MetadataNodeNotReady
         expr: rustfs_metadata_ready{job="rustfs-metadata"} == 0 unless rustfs_metadata_superseded{job="rustfs-metadata"} == 1
@@ -36,7 +36,7 @@ groups:
           summary: "Node {{ $labels.instance }} is not ready"
           description: >-
             The node responds but is not serving requests. GET /metadata/status shows the reason.
-            See docs/operations/cluster.md#health-checks-and-status
+            See docs/reference/cluster.md#health-checks-and-status
 
       # The problems that are left out have alerts of their own.
       - alert: MetadataNodeUnhealthy
@@ -50,7 +50,7 @@ groups:
           summary: "Node {{ $labels.node }} is not healthy: {{ $labels.problem }}"
           description: >-
             Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
-            See docs/operations/monitor.md#a-member-is-not-healthy
+            See docs/guide/monitor.md#a-member-is-not-healthy
 
       - alert: MetadataDiskFull
         expr: >-
@@ -62,7 +62,7 @@ groups:
           summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} is full"
           description: >-
             Some or all writes fail. Delete objects, or add space.
-            See docs/operations/full-disk.md
+            See docs/troubleshooting/free-space.md
 
       - alert: MetadataDiskLow
         expr: >-
@@ -75,7 +75,7 @@ groups:
           summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} is almost full"
           description: >-
             Delete objects, or add space, before writes fail.
-            See docs/operations/full-disk.md
+            See docs/troubleshooting/free-space.md
 
       - alert: MetadataDiskFilling
         expr: >-
@@ -89,7 +89,7 @@ groups:
           summary: "The disk of {{ $labels.disk }} on {{ $labels.instance }} will be full within a day"
           description: >-
             That is the trend of the last six hours. Find out what is growing, or add space.
-            See docs/operations/full-disk.md
+            See docs/troubleshooting/free-space.md
 
       - alert: MetadataServerErrors
         expr: >-
@@ -102,7 +102,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the S3 requests on {{ $labels.instance }} fail"
           description: >-
             The node's log has the causes.
-            See docs/operations/monitor.md#requests-fail
+            See docs/guide/monitor.md#requests-fail
 
       - alert: MetadataGRPCErrors
         expr: >-
@@ -115,7 +115,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the gRPC calls on {{ $labels.instance }} fail"
           description: >-
             The node's log has the causes.
-            See docs/operations/monitor.md#requests-fail
+            See docs/guide/monitor.md#requests-fail
 
       - alert: MetadataMasterKeyMissing
         expr: rustfs_metadata_master_key_missing{job="rustfs-metadata"} == 1
@@ -126,7 +126,7 @@ groups:
           summary: "Node {{ $labels.instance }} rejects all users"
           description: >-
             It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
-            See docs/operations/users.md#users-are-rejected
+            See docs/reference/users.md#users-are-rejected
 
       # Under load, a far voter always has many entries in flight.
       - alert: MetadataHighLag
@@ -141,7 +141,7 @@ groups:
           summary: "Node {{ $labels.node }} is {{ $value }} entries behind"
           description: >-
             The node does not count towards the quorum for new writes until it catches up.
-            See docs/operations/admin.md#check-the-status
+            See docs/reference/admin.md#check-the-status
 
       # A write at a far node takes up to two round trips.
       - alert: MetadataHighWriteLatency
@@ -156,7 +156,7 @@ groups:
           summary: "Writes take {{ $value | humanizeDuration }} (p99)"
           description: >-
             Check the log's write latency (rustfs_metadata_log_write_duration_seconds), follower lag and the load.
-            See docs/operations/tune.md
+            See docs/reference/tune.md
 
       - alert: MetadataSlowLog
         expr: >-
@@ -169,7 +169,7 @@ groups:
           summary: "The log disk on {{ $labels.instance }} takes {{ $value | humanizeDuration }} per write (p99)"
           description: >-
             Every write waits for the disks of a majority. A leader whose disk stalls steps down.
-            See docs/operations/tune.md
+            See docs/reference/tune.md
 
       - alert: MetadataLeaderChanges
         expr: increase(rustfs_metadata_raft_leader_changes_total{job="rustfs-metadata"}[10m]) > 5
@@ -179,7 +179,7 @@ groups:
           summary: "Node {{ $labels.instance }} has seen {{ $value | humanize }} leaders in ten minutes"
           description: >-
             Elections are caused by lost connections, process pauses and slow disks.
-            See docs/operations/tune.md
+            See docs/reference/tune.md
 
       - alert: MetadataSelfRestarts
         expr: increase(rustfs_metadata_self_restarts_total{job="rustfs-metadata"}[30m]) > 0
@@ -190,7 +190,7 @@ groups:
           description: >-
             It ran out of disk space or file descriptors, took part in a promotion, or is a reader that had to join again.
             The log shows the cause.
-            See docs/operations/stop-and-restart.md#when-storage-fails
+            See docs/reference/stop-and-restart.md#when-storage-fails
 
       - alert: MetadataSingleNodeDamaged
         expr: rustfs_metadata_single_node_damage{job="rustfs-metadata"} > 0
@@ -200,7 +200,7 @@ groups:
           summary: "Node {{ $labels.instance }} has found damage in its {{ $labels.part }}"
           description: >-
             A single node has no other copy. `rustfs-admin metadata verify --deep` shows what is affected.
-            See docs/operations/damaged-store.md#a-single-node
+            See docs/troubleshooting/damaged-store.md#a-single-node
 
       - alert: MetadataBodiesMissing
         expr: >-
@@ -214,7 +214,7 @@ groups:
           summary: "Node {{ $labels.instance }} lacks {{ $value }} object bodies"
           description: >-
             Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
-            See docs/operations/cluster.md#troubleshooting
+            See docs/reference/cluster.md#troubleshooting
 
       - alert: MetadataBodiesHeld
         expr: rustfs_metadata_bodies_held{job="rustfs-metadata"} > 0
@@ -225,7 +225,7 @@ groups:
           summary: "Node {{ $labels.instance }} is holding back {{ $value }} orphaned bodies"
           description: >-
             The node's metadata may not belong with these bodies. They are kept until an operator decides what to do.
-            See docs/operations/lose-a-disk.md#orphaned-bodies-are-held-back
+            See docs/troubleshooting/lose-a-disk.md#orphaned-bodies-are-held-back
 
       - alert: MetadataNotificationsDelayed
         expr: rustfs_metadata_notifications_delay_seconds{job="rustfs-metadata"} > 300
@@ -236,7 +236,7 @@ groups:
           summary: "The webhook {{ $labels.target }} has not accepted events for {{ $value | humanizeDuration }}"
           description: >-
             Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
-            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsExpiring
         expr: >-
@@ -249,7 +249,7 @@ groups:
           summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their retention"
           description: >-
             At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
-            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsLost
         expr: increase(rustfs_metadata_notifications_gaps_total{job="rustfs-metadata"}[1h]) > 0
@@ -259,7 +259,7 @@ groups:
           summary: "The webhook {{ $labels.target }} has missed events"
           description: >-
             The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
-            See docs/operations/monitor.md#a-webhook-is-not-accepting-events
+            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataWrongKeys
         expr: >-
@@ -272,7 +272,7 @@ groups:
           summary: "Node {{ $labels.instance }} has rejected {{ $value | humanize }} requests with invalid keys in ten minutes"
           description: >-
             Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-            See docs/operations/monitor.md#failed-authentication
+            See docs/guide/monitor.md#failed-authentication
 
       - alert: MetadataPeerStrangers
         expr: increase(rustfs_metadata_peer_handshakes_failed_total{job="rustfs-metadata"}[10m]) > 20
@@ -282,7 +282,7 @@ groups:
           summary: "{{ $value | humanize }} connections to the peer port of {{ $labels.instance }} have failed to authenticate in ten minutes"
           description: >-
             Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
-            See docs/operations/monitor.md#failed-authentication
+            See docs/guide/monitor.md#failed-authentication
 
       - alert: MetadataQuotaNearlyFull
         expr: >-
@@ -298,7 +298,7 @@ groups:
           summary: "The quota of {{ $labels.scope }} {{ $labels.name }} is at least 90% used"
           description: >-
             Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-            See docs/operations/quotas.md#a-quota-is-nearly-full
+            See docs/reference/quotas.md#a-quota-is-nearly-full
 
       - alert: MetadataBackupOverdue
         expr: min by (job) (rustfs_metadata_backup_age_seconds{job="rustfs-metadata"}) > 36 * 3600
@@ -309,7 +309,7 @@ groups:
           summary: There is no good backup from the last 36 hours
           description: >-
             Check the log of the backup job, or schedule one.
-            See docs/operations/backup.md#the-last-good-backup
+            See docs/reference/backup.md#the-last-good-backup
 
       - alert: MetadataBackupIncomplete
         expr: rustfs_metadata_backup_incomplete{job="rustfs-metadata"} == 1
@@ -320,7 +320,7 @@ groups:
           summary: "{{ $labels.instance }} has written an incomplete backup"
           description: >-
             It lacks objects that cannot be read, or its claim. The log of the backup job names them.
-            See docs/operations/backup.md#incomplete-backups
+            See docs/reference/backup.md#incomplete-backups
 
       - alert: MetadataAccountNearLimit
         expr: >-
@@ -333,7 +333,7 @@ groups:
           summary: "Account {{ $labels.account }} has used at least 90% of its {{ $labels.resource }}"
           description: >-
             Its requests for more fail once the limit is reached.
-            See docs/operations/quotas.md#an-account-is-near-a-limit
+            See docs/reference/quotas.md#an-account-is-near-a-limit
 
       - alert: MetadataClientMemoryShort
         expr: >-
@@ -345,7 +345,7 @@ groups:
           summary: "Requests keep waiting for memory on {{ $labels.instance }}"
           description: >-
             An account has used up its share. Look for slow clients, or raise s3.limits.max_buffer_bytes.
-            See docs/operations/tune.md
+            See docs/reference/tune.md
 
       - alert: MetadataPartTasksBehind
         expr: >-
@@ -357,7 +357,7 @@ groups:
           summary: "Background work on parts is behind"
           description: >-
             The space of deleted objects is freed late. Check the leader's log and load.
-            See docs/operations/monitor.md#prometheus
+            See docs/guide/monitor.md#prometheus
 
       - alert: MetadataLifecycleStalled
         expr: >-
@@ -372,7 +372,7 @@ groups:
           summary: "Lifecycle rules are not keeping up"
           description: >-
             A pass is due but makes no progress, or a bucket has not begun one for two days.
-            See docs/operations/monitor.md#lifecycle-is-stalled
+            See docs/guide/monitor.md#lifecycle-is-stalled
 
       - alert: MetadataLifecyclePaused
         expr: max by (job) (rustfs_metadata_lifecycle_paused{job="rustfs-metadata"}) == 1
@@ -383,7 +383,7 @@ groups:
           summary: "Lifecycle has been paused for six hours"
           description: >-
             Nothing expires until someone runs `rustfs-admin lifecycle resume`.
-            See docs/operations/lifecycle.md#a-rule-was-a-mistake
+            See docs/reference/lifecycle.md#a-rule-was-a-mistake
 
       - alert: MetadataClockInDoubt
         expr: rustfs_metadata_lifecycle_clock_gap_seconds{job="rustfs-metadata"} > 600
@@ -394,7 +394,7 @@ groups:
           summary: "The clock of {{ $labels.instance }} is in doubt"
           description: >-
             Objects expire late and retentions last longer until the clock is fixed or confirmed.
-            See docs/operations/lifecycle.md#a-clock-is-wrong
+            See docs/reference/lifecycle.md#a-clock-is-wrong
 
       - alert: MetadataEncryptionKeysUnavailable
         expr: rustfs_metadata_encryption_keys_unavailable{job="rustfs-metadata"} == 1
@@ -405,7 +405,7 @@ groups:
           summary: "Node {{ $labels.instance }} cannot use some encryption keys"
           description: >-
             Requests that need these keys fail. `rustfs-admin encryption status` names the cause.
-            See docs/operations/encryption.md#when-something-goes-wrong
+            See docs/reference/encryption.md#when-something-goes-wrong
 
       # A busy queue is never empty, so the age of its oldest entry says more than its length.
       - alert: MetadataReleasedBodiesWaiting
@@ -417,7 +417,7 @@ groups:
           summary: "Released bodies of {{ $labels.bucket }} have waited for more than a day"
           description: >-
             No program has acknowledged them, so the external store may be leaking space.
-            See docs/operations/monitor.md#released-bodies-are-not-acknowledged
+            See docs/guide/monitor.md#released-bodies-are-not-acknowledged
 
       - alert: MetadataOutsideStoreDown
         expr: rustfs_metadata_outside_up{job="rustfs-metadata"} == 0
@@ -428,7 +428,7 @@ groups:
           summary: "Node {{ $labels.instance }} cannot use the outside store {{ $labels.store }}"
           description: >-
             Requests for its large objects fail. `rustfs-admin store list` names the cause.
-            See docs/operations/outside-store.md#a-store-is-failing
+            See docs/reference/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideStoreErrors
         expr: >-
@@ -442,7 +442,7 @@ groups:
           summary: "Over 5% of the requests from {{ $labels.instance }} to the outside store {{ $labels.store }} fail"
           description: >-
             Retries do not help. The node's log has the cause.
-            See docs/operations/outside-store.md#a-store-is-failing
+            See docs/reference/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideStoreSlow
         expr: >-
@@ -455,7 +455,7 @@ groups:
           summary: "The outside store {{ $labels.store }} is slow"
           description: >-
             A tenth of the reads wait more than a second for their first byte.
-            See docs/operations/outside-store.md#a-store-is-failing
+            See docs/reference/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideDataLost
         expr: >-
@@ -467,7 +467,7 @@ groups:
           summary: "The outside store {{ $labels.store }} has missing or damaged segments"
           description: >-
             Some objects or backups cannot be read. `rustfs-admin store scrub` lists them.
-            See docs/operations/outside-store.md#segments-are-missing-or-damaged
+            See docs/reference/outside-store.md#segments-are-missing-or-damaged
 
       - alert: MetadataOutsideMovesStalled
         expr: >-
@@ -481,7 +481,7 @@ groups:
           summary: "Some bodies are not moving"
           description: >-
             They stay where they are. `rustfs-admin store list` on the leader names the cause.
-            See docs/operations/outside-store.md#a-move-does-not-finish
+            See docs/reference/outside-store.md#a-move-does-not-finish
 
       - alert: MetadataOutsideCollectionFailing
         expr: >-
@@ -495,7 +495,7 @@ groups:
           summary: "Deleted bodies are not being removed from {{ $labels.store }}"
           description: >-
             `rustfs-admin store list` on the leader names the cause.
-            See docs/operations/outside-store.md#space-is-not-freed
+            See docs/reference/outside-store.md#space-is-not-freed
 
       - alert: MetadataOutsideMassDeletion
         expr: max by (job, store) (rustfs_metadata_outside_unconfirmed_deletions{job="rustfs-metadata"}) > 0
@@ -505,7 +505,7 @@ groups:
           summary: "More than half of the outside store {{ $labels.store }} is due for deletion"
           description: >-
             Deletion has stopped. Find out why before you confirm it.
-            See docs/operations/outside-store.md#too-much-would-be-deleted
+            See docs/reference/outside-store.md#too-much-would-be-deleted
 
       - alert: MetadataOutsideLineageConflict
         expr: max by (job, store) (rustfs_metadata_outside_collection_stopped{job="rustfs-metadata"}) == 1
@@ -515,7 +515,7 @@ groups:
           summary: "Another history of this cluster has used the outside store {{ $labels.store }}"
           description: >-
             A data directory was cloned or rolled back, so deletion has stopped.
-            See docs/operations/outside-store.md#a-data-directory-was-cloned-or-rolled-back
+            See docs/reference/outside-store.md#a-data-directory-was-cloned-or-rolled-back
 
       - alert: MetadataSiteLag
         expr: >-
@@ -528,7 +528,7 @@ groups:
           summary: "Site {{ $labels.site }} is {{ $value | humanizeDuration }} behind"
           description: >-
             Promoting it now would lose the writes of that time. Check the link and the site's disks.
-            See docs/operations/sites.md
+            See docs/reference/sites.md
 
       - alert: MetadataSiteCannotTakeOver
         expr: >-
@@ -542,7 +542,7 @@ groups:
           summary: "Site {{ $labels.site }} cannot take over"
           description: >-
             If the leader's site were lost now, this one could not serve everything. `rustfs-admin site status` says what it lacks.
-            See docs/operations/takeover.md
+            See docs/reference/takeover.md
 
       - alert: MetadataSiteSilent
         expr: >-
@@ -555,7 +555,7 @@ groups:
           summary: "Site {{ $labels.site }} is not responding"
           description: >-
             It receives no writes, and holds back upgrades and deletion from outside stores until it returns or is removed.
-            See docs/operations/sites.md
+            See docs/reference/sites.md
 
       - alert: MetadataLearnerDown
         expr: >-
@@ -570,7 +570,7 @@ groups:
           summary: "Node {{ $labels.node }}, a {{ $labels.duty }}, is not responding"
           description: >-
             The quorum does not depend on it, but it cannot take over from a voter.
-            See docs/operations/lose-a-node.md
+            See docs/troubleshooting/nodes.md
 
       - alert: MetadataNoSpare
         expr: >-
@@ -584,7 +584,7 @@ groups:
           summary: "Site {{ $labels.site }} has no healthy spare"
           description: >-
             The autopilot cannot replace a voter there. Join another member.
-            See docs/operations/autopilot.md
+            See docs/reference/autopilot.md
 
       - alert: MetadataPlanNotMet
         expr: >-
@@ -597,7 +597,7 @@ groups:
           summary: "The voters do not match the autopilot's plan"
           description: >-
             `rustfs-admin autopilot status` says what it is waiting for.
-            See docs/operations/autopilot.md
+            See docs/reference/autopilot.md
 
       - alert: MetadataNodeSlow
         expr: >-
@@ -610,7 +610,7 @@ groups:
           summary: "Node {{ $labels.node }} is marked as slow"
           description: >-
             Its disk or processor was much slower than those of the other voters.
-            See docs/operations/balance.md#slow-leaders
+            See docs/reference/balance.md#slow-leaders
 
       - alert: MetadataCertificateExpiring
         expr: rustfs_metadata_certificate_expiring{job="rustfs-metadata"} == 1
@@ -619,7 +619,7 @@ groups:
           severity: warning
         annotations:
           summary: "The {{ $labels.certificate }} certificate of node {{ $labels.instance }} is due for renewal"
-          description: Check the job that renews it. See docs/operations/certificates.md#expiry
+          description: Check the job that renews it. See docs/reference/certificates.md#expiry
 
       - alert: MetadataCertificateExpiryImminent
         expr: >-
@@ -630,7 +630,7 @@ groups:
           severity: critical
         annotations:
           summary: "The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires within a day, or has expired"
-          description: New connections fail once it has expired. See docs/operations/certificates.md#expiry
+          description: New connections fail once it has expired. See docs/reference/certificates.md#expiry
 
       - alert: MetadataCertificateReloadFailing
         expr: rustfs_metadata_certificate_reload_failing{job="rustfs-metadata"} == 1
@@ -639,7 +639,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} cannot load its new {{ $labels.certificate }} certificate"
-          description: Fix the files before the node restarts. See docs/operations/certificates.md#refused-files
+          description: Fix the files before the node restarts. See docs/reference/certificates.md#refused-files
 
       - alert: MetadataLogIncomplete
         expr: increase(rustfs_metadata_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
@@ -648,7 +648,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has dropped lines of its log, which may include audit lines"
           description: >-
-            The reader of its standard error is stuck or gone, or the disk is full. See docs/operations/monitor.md#the-log
+            The reader of its standard error is stuck or gone, or the disk is full. See docs/guide/monitor.md#the-log
 
       - alert: MetadataAccessLogIncomplete
         expr: increase(rustfs_metadata_access_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
@@ -658,7 +658,7 @@ groups:
           summary: "Node {{ $labels.instance }} has dropped lines of its access log"
           description: >-
             The target is failing or too slow. `rustfs-admin worker list` on that node shows the cause.
-            See docs/operations/audit.md#when-the-target-falls-behind
+            See docs/reference/audit.md#when-the-target-falls-behind
 
       - alert: MetadataWorkerStuck
         expr: rustfs_metadata_worker_stuck{job="rustfs-metadata"} == 1
@@ -669,7 +669,7 @@ groups:
           summary: "The worker {{ $labels.worker }} on node {{ $labels.instance }} is stuck"
           description: >-
             `rustfs-admin worker list` on that node shows its last error.
-            See docs/operations/workers.md#a-worker-is-stuck
+            See docs/reference/workers.md#a-worker-is-stuck
 
       - alert: MetadataTenantsThrottled
         expr: rate(rustfs_metadata_gate_throttled_requests_total{job="rustfs-metadata"}[2m]) > 0
@@ -680,7 +680,7 @@ groups:
           summary: "Node {{ $labels.instance }} is overloaded and throttles tenants"
           description: >-
             `rustfs-admin tenant list` on that node shows who gets SlowDown.
-            See docs/operations/balance.md#tenants
+            See docs/reference/balance.md#tenants
 
       - alert: MetadataBodiesLost
         expr: max by (job) (rustfs_metadata_bodies_lost{job="rustfs-metadata"}) > 0
@@ -690,7 +690,7 @@ groups:
           summary: "{{ $value }} large bodies were lost in a promotion"
           description: >-
             Their objects cannot be read. Rejoin a node of the old site, or replace or delete the objects.
-            See docs/operations/lost-bodies.md
+            See docs/troubleshooting/lost-bodies.md
 
       - alert: MetadataSuperseded
         expr: rustfs_metadata_superseded{job="rustfs-metadata"} == 1
@@ -700,7 +700,7 @@ groups:
           summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
           description: >-
             Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
-            See docs/operations/sites.md#superseded-nodes
+            See docs/reference/sites.md#superseded-nodes
 
       - alert: MetadataRivalCluster
         expr: max by (job) (rustfs_metadata_rival_clusters{job="rustfs-metadata"}) > 0
@@ -710,4 +710,4 @@ groups:
           summary: "Two sites run as separate clusters"
           description: >-
             Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
-            See docs/operations/sites.md#if-both-sites-were-promoted
+            See docs/reference/sites.md#if-both-sites-were-promoted

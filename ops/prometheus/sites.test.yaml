@@ -17,7 +17,7 @@ tests:
               summary: Site west is 30s behind
               description: >-
                 Promoting it now would lose the writes of that time. Check the link and the site's disks.
-                See docs/operations/sites.md
+                See docs/reference/sites.md
   - name: a site that cannot take over is reported, unless it is silent
     interval: 1m
     input_series:
@@ -36,7 +36,7 @@ tests:
               summary: Site west cannot take over
               description: >-
                 If the leader's site were lost now, this one could not serve everything. `rustfs-admin site status` says what it lacks.
-                See docs/operations/takeover.md
+                See docs/reference/takeover.md
   - name: when a link is cut, only the leader's view counts
     interval: 1m
     input_series:
@@ -54,7 +54,7 @@ tests:
               summary: Site west is not responding
               description: >-
                 It receives no writes, and holds back upgrades and deletion from outside stores until it returns or is removed.
-                See docs/operations/sites.md
+                See docs/reference/sites.md
   - name: a silent spare is reported, but not a reader or each node of a silent site
     interval: 1m
     input_series:
@@ -76,7 +76,7 @@ tests:
               summary: Node 4, a spare, is not responding
               description: >-
                 The quorum does not depend on it, but it cannot take over from a voter.
-                See docs/operations/lose-a-node.md
+                See docs/troubleshooting/nodes.md
   - name: the last spare is used up, and a site without planned voters needs none
     interval: 1m
     input_series:
@@ -95,7 +95,7 @@ tests:
               summary: Site east has no healthy spare
               description: >-
                 The autopilot cannot replace a voter there. Join another member.
-                See docs/operations/autopilot.md
+                See docs/reference/autopilot.md
   - name: a replacement in time is no alarm
     interval: 1m
     input_series:
@@ -111,7 +111,7 @@ tests:
               summary: The voters do not match the autopilot's plan
               description: >-
                 `rustfs-admin autopilot status` says what it is waiting for.
-                See docs/operations/autopilot.md
+                See docs/reference/autopilot.md
   - name: a node is marked as slow
     interval: 1m
     input_series:
@@ -127,7 +127,7 @@ tests:
               summary: Node 2 is marked as slow
               description: >-
                 Its disk or processor was much slower than those of the other voters.
-                See docs/operations/balance.md#slow-leaders
+                See docs/reference/balance.md#slow-leaders
   - name: a burst is no alarm, but lasting overload is
     interval: 1m
     input_series:
@@ -142,7 +142,7 @@ tests:
               summary: Node a is overloaded and throttles tenants
               description: >-
                 `rustfs-admin tenant list` on that node shows who gets SlowDown.
-                See docs/operations/balance.md#tenants
+                See docs/reference/balance.md#tenants
   - name: lost bodies are reported once, until they are healed
     interval: 1m
     input_series:
@@ -158,7 +158,7 @@ tests:
               summary: 7 large bodies were lost in a promotion
               description: >-
                 Their objects cannot be read. Rejoin a node of the old site, or replace or delete the objects.
-                See docs/operations/lost-bodies.md
+                See docs/troubleshooting/lost-bodies.md
   - name: a node learns that it is superseded
     interval: 1m
     input_series:
@@ -174,7 +174,7 @@ tests:
               summary: Node a belongs to a superseded cluster
               description: >-
                 Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
-                See docs/operations/sites.md#superseded-nodes
+                See docs/reference/sites.md#superseded-nodes
       - {eval_time: 8m, alertname: MetadataNodeNotReady}
   - name: a learner that is down does not threaten the quorum, unless it had become a voter
     interval: 1m
@@ -235,4 +235,4 @@ tests:
               summary: Two sites run as separate clusters
               description: >-
                 Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
-                See docs/operations/sites.md#if-both-sites-were-promoted
+                See docs/reference/sites.md#if-both-sites-were-promoted

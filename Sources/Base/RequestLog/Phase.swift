@@ -1,4 +1,4 @@
-/// What a request can wait for (docs/operations/slow-requests.md).
+/// What a request can wait for (docs/troubleshooting/slow-requests.md).
 package enum Phase: Int, Sendable, CaseIterable {
     case share, body, keyService, disk, replication, outsideStore, quorum, applying, sending
 

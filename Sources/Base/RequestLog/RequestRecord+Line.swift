@@ -9,7 +9,7 @@ extension RequestRecord {
     /// Covers the names of the fields, the punctuation, the time, the address and the numbers.
     private static var fixedByteCountMax: Int { 600 }
 
-    /// One JSON object and a line feed, as docs/operations/audit.md describes it.
+    /// One JSON object and a line feed, as docs/reference/audit.md describes it.
     package func line(node: String? = nil) -> [UInt8] {
         // An escaped byte takes at most six.
         func room(_ text: String?) -> Int { 6 &* min(text?.utf8.count ?? 0, Self.pathByteCountMax) }

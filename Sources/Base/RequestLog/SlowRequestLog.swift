@@ -3,7 +3,7 @@ import NIOCore
 import Synchronization
 package import Telemetry
 
-/// Counts slow requests, and logs where their time went (docs/operations/slow-requests.md).
+/// Counts slow requests, and logs where their time went (docs/troubleshooting/slow-requests.md).
 ///
 /// Each phase has its own limit on lines, so a crowd of slow clients cannot hide a slow quorum.
 package final class SlowRequestLog: Sendable {

@@ -31,7 +31,7 @@ extension ConfigurationDiagnostic: CustomStringConvertible {
             case .note: "note: "
             }
         let subject = key.map { "\($0): " } ?? ""
-        let page = hardening.map { " (docs/operations/harden.md#\($0.rawValue))" } ?? ""
+        let page = hardening.map { " (docs/reference/harden.md#\($0.rawValue))" } ?? ""
         return "\(origin): \(kind)\(subject)\(message)\(page)".printable
     }
 }

@@ -2,7 +2,7 @@ import Addresses
 import Glibc
 import Yams
 
-/// Headings of docs/operations/harden.md, which tells how to mend a weakness.
+/// Headings of docs/reference/harden.md, which tells how to mend a weakness.
 package enum HardeningTopic: String, Sendable, CaseIterable {
     case credentials, encryption, administration, peers, files
 }

@@ -33,7 +33,7 @@ struct RawScalar {
 
 /// One kind of value: what it is called in documentation, and how its text is read.
 struct ValueType<Value: Sendable> {
-    /// As `docs/configuration.md` has it.
+    /// As `docs/reference/configuration.md` has it.
     var name: String
     var parse: (RawScalar) throws(ValueProblem) -> Value
     /// How the default is written in the documentation.

@@ -2,7 +2,7 @@ package import Addresses
 
 /// Everything that a server is told before it starts; each field has a working default.
 ///
-/// The fields carry the names of the YAML keys in `docs/configuration.md`, which gives the reasons and the ranges.
+/// The fields carry the names of the YAML keys in `docs/reference/configuration.md`, which gives the reasons and the ranges.
 /// A value of this type was validated by `load`: its addresses parse, its paths differ, its credentials are usable.
 package struct ServerConfiguration: Sendable, Equatable {
     /// Everything that the server keeps lies below it, unless `metadata` moves a part elsewhere.

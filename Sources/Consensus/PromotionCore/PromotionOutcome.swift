@@ -124,7 +124,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .leaderAnswers(let leader, let node):
             "The cluster still has a leader: node \(leader)\(leader == node ? "" : ", which node \(node) hears"). To move a working cluster, use `site switch`."
         case .leaderReturned(let leader):
-            "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/operations/sites.md."
+            "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/reference/sites.md."
         case .rivalServes(let node):
             "Node \(node) serves another cluster that was promoted from the same one. Either stop that cluster and repeat the command, or keep it and rejoin these nodes to it."
         case .abandoned(let founder):
@@ -139,7 +139,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
             "Node \(node) has the newest log, but its store is damaged. Stop it and leave it out of the survivors, which loses the entries that only it has."
         case .noState: "The survivors have not received the cluster's metadata yet, so there is nothing to promote."
         case .olderVersion:
-            "Promotion requires cluster version \(ClusterVersion.sites). See docs/operations/lose-the-quorum.md for older clusters."
+            "Promotion requires cluster version \(ClusterVersion.sites). See docs/troubleshooting/lose-the-quorum.md for older clusters."
         case .busy(let node): "Node \(node) is in the middle of another step of a promotion. Repeat the command."
         case .failed(let node, let reason): "A step failed on node \(node): \(reason). Repeat the command to continue."
         }

@@ -112,7 +112,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
                 "the body \(body.id), which the metadata refers to, cannot be read (\(error)). If a node that is down has it, start that node and try again. If it is permanently lost, add `--skip-lost` to `snapshot create`, which then saves everything else and lists the objects that it leaves out."
         case .state(let failure):
             return
-                "the state is damaged or cannot be read: \(failure). In a cluster, use another node. See docs/operations/damaged-store.md."
+                "the state is damaged or cannot be read: \(failure). In a cluster, use another node. See docs/troubleshooting/damaged-store.md."
         case .nowhereToUnpack(let path, let needed, let reasons):
             return
                 "checking \(path) requires a temporary directory with \(needed) bytes free (\(reasons.joined(separator: "; "))). Specify one with --temp-dir."

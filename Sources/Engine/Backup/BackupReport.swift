@@ -6,7 +6,7 @@ package import MetadataState
 
 /// What people and programs are told of a backup file: the one answer of every command that looks at one.
 ///
-/// Its encoding is a document of the administration interface, whose members are those of docs/operations/backup.md.
+/// Its encoding is a document of the administration interface, whose members are those of docs/reference/backup.md.
 package struct BackupReport: Encodable, Hashable, Sendable {
     package struct OutsideStore: Encodable, Hashable, Sendable {
         package let name: String

@@ -34,7 +34,7 @@ extension AdminError {
         case .notLeader(nil):
             self.init(
                 .serviceUnavailable, "NoLeader",
-                "This node does not know of a leader. Nothing was changed. Check GET /metadata/status: a majority of the voters must be running and able to reach each other. If they are lost, see docs/operations/lose-the-quorum.md."
+                "This node does not know of a leader. Nothing was changed. Check GET /metadata/status: a majority of the voters must be running and able to reach each other. If they are lost, see docs/troubleshooting/lose-the-quorum.md."
             )
         case .notLeader(let leader?):
             self.init(

@@ -1,4 +1,4 @@
-/// How much an account uses of one of the limits that it has even without a quota (docs/limits.md).
+/// How much an account uses of one of the limits that it has even without a quota (docs/reference/limits.md).
 package struct AccountUseDocument: Codable, Sendable, Equatable {
     package var account: String
     package var resource: String

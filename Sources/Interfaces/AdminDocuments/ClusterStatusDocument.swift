@@ -1,4 +1,4 @@
-/// `GET /metadata/status`: the cluster as one node sees it. docs/operations/cluster.md tells what each member means.
+/// `GET /metadata/status`: the cluster as one node sees it. docs/reference/cluster.md tells what each member means.
 package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     /// A reason why a member is not healthy.
     package struct Problem: Codable, Sendable, Equatable {

@@ -8,7 +8,7 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
         package var settings: [String: String] = [:]
         /// By their keys. Between the nodes each is a short fingerprint, and in the document a number. Nil: an older release.
         package var credentials: [String: String]?
-        /// The codes are headings of docs/operations/harden.md.
+        /// The codes are headings of docs/reference/harden.md.
         package var weaknesses: [ClusterStatusDocument.Problem] = []
         package var masterKeyMissing = false
         package var keyring: [KeyVersionDocument] = []

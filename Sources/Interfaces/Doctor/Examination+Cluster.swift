@@ -14,17 +14,17 @@ extension Examination {
         if lacksLeader {
             add(
                 .failure, .health, "No leader is known. Start a majority of the voters, and check that they reach each other.",
-                see: "lose-the-quorum.md")
+                see: "docs/troubleshooting/lose-the-quorum.md")
         }
         if view.rivalClusters != nil {
             add(
                 .failure, .health, "A rival cluster accepts writes too. Keep one, and stop the nodes of the other.",
-                see: "sites.md#if-both-sites-were-promoted")
+                see: "docs/reference/sites.md#if-both-sites-were-promoted")
         }
         if let count = view.bodies.lost, count > 0 {
             add(
                 .failure, .health, "Large bodies lost in a promotion: \(count). Run `rustfs-admin site lost`.",
-                see: "lost-bodies.md")
+                see: "docs/troubleshooting/lost-bodies.md")
         }
     }
 
@@ -44,27 +44,27 @@ extension Examination {
                 let isAboutContact = ["silent", "behind"].contains(problem.code)
                 add(
                     isAboutContact ? severity : .failure, checks[problem.code] ?? .health, on: node.id, problem.message,
-                    see: "monitor.md#a-member-is-not-healthy")
+                    see: "docs/guide/monitor.md#a-member-is-not-healthy")
             }
             // Early releases name no problems.
             if node.problems == nil, node.status != "healthy" {
-                add(severity, .health, on: node.id, "Its status is \(node.status). Check its log.", see: "lose-a-node.md")
+                add(severity, .health, on: node.id, "Its status is \(node.status). Check its log.", see: "docs/troubleshooting/nodes.md")
             }
             if let error = node.connectionError, !node.isAlive {
-                add(.note, .health, on: node.id, "There is no connection to \(error)", see: "lose-a-node.md")
+                add(.note, .health, on: node.id, "There is no connection to \(error)", see: "docs/troubleshooting/nodes.md")
             }
             if node.slow == true {
                 add(
                     .warning, .health, on: node.id, "It is marked as slow. Check its disk and processor.",
-                    see: "balance.md#slow-leaders")
+                    see: "docs/reference/balance.md#slow-leaders")
             }
             if node.draining == true {
                 add(
                     .note, .health, on: node.id, "It is draining. End that with `rustfs-admin metadata drain --undo`.",
-                    see: "balance.md#draining")
+                    see: "docs/reference/balance.md#draining")
             }
             for lack in node.lacks ?? [] where ["leader_key", "object_key"].contains(lack.code) {
-                add(.failure, .keys, "\(lack.message) Give it the keys of the other nodes.", see: "takeover.md")
+                add(.failure, .keys, "\(lack.message) Give it the keys of the other nodes.", see: "docs/reference/takeover.md")
             }
         }
         for id in unexamined where view.node(id)?.isAlive != false {
@@ -79,7 +79,7 @@ extension Examination {
                 }
             add(
                 .warning, .health, on: id, "It sent no report, so only its status was checked. \(remedy)",
-                see: "doctor.md#nodes-that-send-no-report")
+                see: "docs/reference/doctor.md#nodes-that-send-no-report")
         }
     }
 
@@ -88,18 +88,18 @@ extension Examination {
         if view.nodes.count(where: \.isVoter) < 3 {
             add(
                 .warning, .health, "With fewer than three voters, one failure stops the cluster. Add nodes.",
-                see: "change-size.md")
+                see: "docs/reference/change-size.md")
         }
         for site in view.sites ?? [] where site.canTakeOver == false {
-            add(.warning, .health, "Site \(site.name) cannot take over. Run `rustfs-admin site status`.", see: "takeover.md")
+            add(.warning, .health, "Site \(site.name) cannot take over. Run `rustfs-admin site status`.", see: "docs/reference/takeover.md")
         }
         if view.autopilot?.planMet == false {
-            add(.warning, .health, "The voters differ from the plan. Run `rustfs-admin autopilot status`.", see: "autopilot.md")
+            add(.warning, .health, "The voters differ from the plan. Run `rustfs-admin autopilot status`.", see: "docs/reference/autopilot.md")
         }
     }
 
     mutating func checkBackup() {
-        let page = "backup.md#schedule-backups"
+        let page = "docs/reference/backup.md#schedule-backups"
         if let backup = view.lastBackup {
             guard backup.isOverdue else { return }
             add(

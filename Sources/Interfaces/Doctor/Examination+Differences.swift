@@ -21,9 +21,9 @@ extension Examination {
     private static let outgoingKeys = ["stores[", "read_through.", "encryption.vault.", "outbound.", "log."]
 
     mutating func compareSettings() {
-        let page = "doctor.md#settings"
+        let page = "docs/reference/doctor.md#settings"
         if let versions = difference(in: { $0.status.programVersion }) {
-            add(.warning, .settings, "The nodes run different releases: \(versions). Finish the upgrade.", see: "upgrade.md")
+            add(.warning, .settings, "The nodes run different releases: \(versions). Finish the upgrade.", see: "docs/guide/upgrade.md")
         }
         for key in Set(reports.flatMap(\.settings.keys)).sorted() where !Self.ownKeys.contains(where: key.hasSuffix) {
             let parts = key.split { $0 == "[" || $0 == "]" }
@@ -53,7 +53,7 @@ extension Examination {
             if Self.outgoingKeys.contains(where: key.hasPrefix) { remedy = "Check that each is meant to be valid." }
             // An agent on each machine usually gets its own.
             if key == "encryption.vault.token" || key.hasSuffix(".session_token") { severity = .note }
-            add(severity, .credentials, "\(key) differs: \(values). \(remedy)", see: "doctor.md#credentials")
+            add(severity, .credentials, "\(key) differs: \(values). \(remedy)", see: "docs/reference/doctor.md#credentials")
         }
     }
 
@@ -63,7 +63,7 @@ extension Examination {
                 add(
                     .failure, .keys, on: report.status.nodeId,
                     "It lacks a version of the key '\(key.name)' that another node has. Merge the keyring files, keeping every key.",
-                    see: "encryption.md#a-keyring-file")
+                    see: "docs/reference/encryption.md#a-keyring-file")
             }
         }
     }

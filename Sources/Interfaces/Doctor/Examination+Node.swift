@@ -10,27 +10,27 @@ extension Examination {
         if let reason = own.reason, !(lacksLeader && own.state == "recovering") {
             add(
                 .failure, .health, on: id, "It is not serving requests: \(reason). Check its log.",
-                see: "cluster.md#health-checks-and-status")
+                see: "docs/reference/cluster.md#health-checks-and-status")
         }
         if let requests = own.recentRequests, requests.isAlarming {
-            add(.warning, .health, on: id, "\(requests.line) Its log has the causes.", see: "monitor.md#requests-fail")
+            add(.warning, .health, on: id, "\(requests.line) Its log has the causes.", see: "docs/guide/monitor.md#requests-fail")
         }
         // Early releases report neither.
         if own.lifecycle == nil, own.programVersion != nil, own.reason == nil {
             add(
                 .warning, .health, on: id,
                 "It was slow to read its state, so outside stores, quotas and lifecycle were not checked. Run the doctor again.",
-                see: "doctor.md#nodes-that-send-no-report")
+                see: "docs/reference/doctor.md#nodes-that-send-no-report")
         }
         if own.lifecycle?.paused == true {
             add(
                 .warning, .workers, "Lifecycle is paused, so nothing expires. Run `rustfs-admin lifecycle resume`.",
-                see: "lifecycle.md#a-rule-was-a-mistake")
+                see: "docs/reference/lifecycle.md#a-rule-was-a-mistake")
         }
         if own.lifecycle?.clock.inDoubt == true {
             add(
                 .warning, .clocks, on: id, "A clock has jumped, so expiry is held back. Run `rustfs-admin lifecycle status`.",
-                see: "lifecycle.md#a-clock-is-wrong")
+                see: "docs/reference/lifecycle.md#a-clock-is-wrong")
         }
     }
 
@@ -39,69 +39,69 @@ extension Examination {
         if own.bodies.diskFailing == true {
             add(
                 .failure, .health, on: id, "It cannot read or write large objects. Check the disk of mx_path.",
-                see: "lose-a-disk.md#the-disk-of-mx_path-fails-or-hangs")
+                see: "docs/troubleshooting/lose-a-disk.md#the-disk-of-mx_path-fails-or-hangs")
         }
         if own.store?.damage != nil || own.singleNode == true && own.bodies.missing > 0 {
             add(
                 .failure, .health, on: id, "Its data is damaged. Run `rustfs-admin metadata verify --deep`.",
-                see: "damaged-store.md")
+                see: "docs/troubleshooting/damaged-store.md")
         } else if own.bodies.missing > 0 {
             add(
                 .note, .health, on: id,
                 "Large bodies still to fetch: \(own.bodies.missing). Check its log if that does not fall.",
-                see: "damaged-store.md#a-damaged-body")
+                see: "docs/troubleshooting/damaged-store.md#a-damaged-body")
         }
         if own.bodies.damagedBlocks > 0 {
             add(
                 .warning, .health, on: id, "It has found damaged blocks. Check its disk.",
-                see: "damaged-store.md#a-damaged-body")
+                see: "docs/troubleshooting/damaged-store.md#a-damaged-body")
         }
         if let count = own.bodies.held, count > 0 {
             add(
                 .warning, .health, on: id, "It holds back many orphaned bodies. Check whether objects are missing.",
-                see: "lose-a-disk.md#orphaned-bodies-are-held-back")
+                see: "docs/troubleshooting/lose-a-disk.md#orphaned-bodies-are-held-back")
         }
         for store in own.outside?.stores ?? [] {
             if let problem = store.problem {
                 add(
                     store.needed ? .failure : .warning, .health, on: id,
                     "It cannot use an outside store (\(problem)). Run `rustfs-admin store check \(store.name)`.",
-                    see: "outside-store.md#a-store-is-failing")
+                    see: "docs/reference/outside-store.md#a-store-is-failing")
             }
             if let scrub = store.scrub, scrub.missing > 0 || scrub.damaged > 0 {
                 add(
                     .failure, .health, "An outside store has lost data. Run `rustfs-admin store scrub \(store.name)`.",
-                    see: "outside-store.md#segments-are-missing-or-damaged")
+                    see: "docs/reference/outside-store.md#segments-are-missing-or-damaged")
             }
             if let problem = store.collectorProblem {
                 add(
                     .warning, .space, "Space in the outside store \(store.name) is not freed: \(problem)",
-                    see: "outside-store.md#space-is-not-freed")
+                    see: "docs/reference/outside-store.md#space-is-not-freed")
             }
         }
     }
 
     mutating func checkSupplies(_ own: ClusterStatusDocument) {
         let restoreWait = own.node(own.nodeId)?.problems?.first { $0.code == "no_room_to_restore" }
-        if let restoreWait { add(.failure, .space, on: own.nodeId, restoreWait.message, see: "backup.md#room-for-a-restore") }
+        if let restoreWait { add(.failure, .space, on: own.nodeId, restoreWait.message, see: "docs/reference/backup.md#room-for-a-restore") }
         for disk in own.disks ?? [] where disk.state != .ok && restoreWait == nil {
             let isFull = disk.state == .full
             let figures = "\(disk.freeBytes >> 20) MiB free, \(disk.requiredBytes >> 20) MiB required\(disk.inodeRemark)"
             add(
                 isFull ? .failure : .warning, .space, on: own.nodeId,
                 "The disk of \(disk.name) is \(isFull ? "full" : "almost full") (\(figures)). Delete objects, or add space.",
-                see: "full-disk.md")
+                see: "docs/troubleshooting/free-space.md")
         }
         if own.quotasNearLimit?.isEmpty == false || own.accountsNearLimit?.isEmpty == false {
             add(
                 .warning, .space, "A bucket or an account is near a limit. `rustfs-admin metadata status` names it.",
-                see: "quotas.md#a-quota-is-nearly-full")
+                see: "docs/reference/quotas.md#a-quota-is-nearly-full")
         }
         for certificate in own.certificates ?? [] {
             for problem in certificate.problems {
                 add(
                     certificate.state == .expired ? .failure : .warning, .certificates, on: own.nodeId, problem,
-                    see: "certificates.md")
+                    see: "docs/reference/certificates.md")
             }
         }
     }
@@ -113,13 +113,13 @@ extension Examination {
             add(
                 worker.state == "stuck" ? .failure : .warning, .workers, on: id,
                 "The worker \(worker.name) is \(worker.state)\(cause). Check the node's log.",
-                see: "workers.md#a-worker-is-stuck")
+                see: "docs/reference/workers.md#a-worker-is-stuck")
         }
         for worker in report.workers where worker.state == "failed" {
             add(
                 .failure, .workers, on: id,
                 "The worker \(worker.name) has failed (\(worker.lastError ?? "see the log")). Fix the cause, and restart the node.",
-                see: "workers.md#a-worker-has-failed")
+                see: "docs/reference/workers.md#a-worker-has-failed")
         }
         let isAhead = report.timeMs > period.upperBound
         let seconds =
@@ -128,20 +128,20 @@ extension Examination {
             add(
                 .warning, .clocks, on: id,
                 "Its clock is \(seconds) s \(isAhead ? "ahead of" : "behind") this machine's. Check the time synchronization of both.",
-                see: "lifecycle.md#a-clock-is-wrong")
+                see: "docs/reference/lifecycle.md#a-clock-is-wrong")
         }
         if report.masterKeyMissing {
             add(
                 .failure, .keys, on: id, "It lacks the master key, so it rejects all users. Check encryption.master_key_file.",
-                see: "users.md#users-are-rejected")
+                see: "docs/reference/users.md#users-are-rejected")
         }
         for problem in report.keyProblems {
-            add(.failure, .keys, on: id, problem, see: "encryption.md#when-something-goes-wrong")
+            add(.failure, .keys, on: id, problem, see: "docs/reference/encryption.md#when-something-goes-wrong")
         }
         for weakness in report.weaknesses {
             add(
                 weakness.code == "credentials" ? .failure : .warning, weakness.code == "encryption" ? .settings : .credentials,
-                on: id, weakness.message, see: "harden.md#\(weakness.code)")
+                on: id, weakness.message, see: "docs/reference/harden.md#\(weakness.code)")
         }
     }
 }

@@ -14,10 +14,10 @@ package struct Finding: Encodable, Sendable, Equatable {
     package var message: String
     package var manual: String
 
-    /// - Parameter page: in docs/operations.
+    /// - Parameter page: its path in the repository.
     init(_ severity: Severity, _ check: Check, on node: UInt64? = nil, _ message: String, see page: String) {
         (self.severity, self.check, self.message) = (severity, check, message)
         nodes = node.map { [$0] } ?? []
-        manual = "docs/operations/\(page)"
+        manual = page
     }
 }

@@ -2,7 +2,7 @@ import AdminDocuments
 
 extension OutsideDocument {
     var lines: [String] {
-        guard !stores.isEmpty else { return ["No outside store is configured. See docs/operations/outside-store.md."] }
+        guard !stores.isEmpty else { return ["No outside store is configured. See docs/reference/outside-store.md."] }
         var table = TextTable([
             ("OUTSIDE STORE", .left), ("CLASS", .left), ("HEALTH", .left), ("IN USE", .left), ("BODIES", .right),
             ("SIZE", .right), ("UPLOADING", .right), ("TO DELETE", .right), ("LATENCY", .right),
@@ -60,6 +60,6 @@ extension ScrubDocument {
         guard !findings.isEmpty else { return [line] }
         var table = TextTable([("FINDING", .left), ("OBJECT OR CLAIM", .left), ("SEGMENT", .left)])
         for finding in findings { table.add([finding.kind, finding.object ?? finding.claim ?? "–", finding.key]) }
-        return table.lines + ["", line, "See docs/operations/outside-store.md#segments-are-missing-or-damaged"]
+        return table.lines + ["", line, "See docs/reference/outside-store.md#segments-are-missing-or-damaged"]
     }
 }

@@ -14,7 +14,7 @@ struct RustFSAdmin: AsyncParsableCommand {
             3 incomplete snapshot or migration, 64 invalid command line or request, 66 unreadable file, 69 no node available, \
             70 invalid response, 77 permission denied.
 
-            docs/operations/admin.md shows how to use each command.
+            docs/reference/admin.md shows how to use each command.
             """,
         version: Version.ofBuild,
         subcommands: [

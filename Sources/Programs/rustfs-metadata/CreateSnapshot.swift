@@ -18,7 +18,7 @@ struct CreateSnapshot: AsyncParsableCommand {
         commandName: "create", abstract: "Write the state of a stopped node, or one that was set aside, to a snapshot file.",
         discussion: """
             Run it as the server's user. It serves nothing and deletes nothing from outside stores. The file of a \
-            cluster's member includes its whole log and has no claim: see docs/operations/lost-writes.md. To back up a running \
+            cluster's member includes its whole log and has no claim: see docs/troubleshooting/lost-writes.md. To back up a running \
             server, use `rustfs-admin metadata snapshot create`.
 
             Exit codes: 0 written, 1 failed, 3 written but incomplete, 64 invalid command line, 78 invalid configuration.

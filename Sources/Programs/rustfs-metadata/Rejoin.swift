@@ -8,7 +8,7 @@ struct Rejoin: AsyncParsableCommand {
         abstract: "Make a stopped node of a superseded cluster a learner of the promoted one.",
         discussion: """
             Lists the changes that the promotion lost, sets the old metadata aside, and joins with the same node id. Nothing is \
-            deleted. Start the server as before when it is done. See docs/operations/sites.md.
+            deleted. Start the server as before when it is done. See docs/reference/sites.md.
 
             Exit codes: 0 rejoined, 1 refused or failed, 64 invalid command line, 78 invalid configuration.
             """
@@ -52,7 +52,7 @@ struct Rejoin: AsyncParsableCommand {
             for folder in done.setAside { print("  \(folder)") }
             if lost.count > 0, let name = done.setAside.first?.split(separator: "/").last {
                 let node = (config.map { "--config \($0) " } ?? "") + "--data-dir \(dataDir)"
-                print("To fetch the lost writes, save them with this command, and see docs/operations/lost-writes.md:")
+                print("To fetch the lost writes, save them with this command, and see docs/troubleshooting/lost-writes.md:")
                 print("  rustfs-metadata snapshot create \(node) --with-data --set-aside \(name) --path lost.snap")
             }
         } else {

@@ -14,7 +14,7 @@ struct Serve: AsyncParsableCommand {
         abstract: "Run a node until SIGTERM or SIGINT.",
         discussion: """
             Options override environment variables (RUSTFS_…), which override the configuration file, which overrides the \
-            defaults. docs/configuration.md describes every key.
+            defaults. docs/reference/configuration.md describes every key.
 
             Exit codes: 0 stopped on request, 1 could not start or continue, 64 invalid command line, 78 invalid configuration.
             """

@@ -19,7 +19,7 @@ struct SnapshotCommands: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show what a snapshot file contains, and check it as a restore would.",
             discussion: """
-                The command changes nothing and needs no server. docs/operations/backup.md describes snapshot files.
+                The command changes nothing and needs no server. docs/reference/backup.md describes snapshot files.
 
                 Exit codes: 0 the file is intact, 1 it could not be read or a tested key is missing, 64 invalid command line, \
                 65 it is damaged or not a snapshot file.

@@ -5,7 +5,7 @@ import MetadataState
 import ReplicaCore
 import Replication
 
-/// Tells the replica which keys and outside stores this node lacks (docs/operations/takeover.md).
+/// Tells the replica which keys and outside stores this node lacks (docs/reference/takeover.md).
 struct SupplyWatch: Sendable {
     /// A leader that runs the library has no keys, and never answers.
     private static let attemptCountMax = 3

@@ -60,7 +60,7 @@ enum RocksDBDirectory {
                     throw KeyValueStoreError(
                         .corruption,
                         "\(file) has been put back after the store went on without it in \(newer.name). Move it out of the store. "
-                            + "See docs/operations/damaged-store.md")
+                            + "See docs/troubleshooting/damaged-store.md")
                 }
                 newer = (name, sequence)
             }
@@ -71,7 +71,7 @@ enum RocksDBDirectory {
             throw KeyValueStoreError(
                 .corruption,
                 "\(file) \(problem), although \(expected) bytes were synced to it. Without them, acknowledged writes may be lost. "
-                    + "See docs/operations/damaged-store.md")
+                    + "See docs/troubleshooting/damaged-store.md")
         }
     }
 
@@ -87,7 +87,7 @@ enum RocksDBDirectory {
         else { return }
         throw KeyValueStoreError(
             .corruption,
-            "the newest \(path)/*.log is missing, so acknowledged writes may be lost. See docs/operations/damaged-store.md")
+            "the newest \(path)/*.log is missing, so acknowledged writes may be lost. See docs/troubleshooting/damaged-store.md")
     }
 
     /// Where the damage is that a message of RocksDB reports without naming a file.

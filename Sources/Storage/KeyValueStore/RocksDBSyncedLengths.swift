@@ -28,7 +28,7 @@ enum RocksDBSyncedLengths {
             throw KeyValueStoreError(
                 .corruption,
                 "\(path)/\(RocksDBFileName.current) is an old copy, because the store has since written \(oldest). "
-                    + "Opening it would delete the newer tables. See docs/operations/damaged-store.md")
+                    + "Opening it would delete the newer tables. See docs/troubleshooting/damaged-store.md")
         }
         return lengths
     }

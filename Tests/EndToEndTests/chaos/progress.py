@@ -20,7 +20,7 @@ BUCKET = "chaos-progress"
 PATIENCE_SECONDS = 30
 # For so long in a row, no request through any healthy node may fail.
 STREAK_SECONDS = 3
-# The least that docs/coordination.md recommends.
+# The least that docs/reference/coordination.md recommends.
 LIVING_TTL_SECONDS = 5
 # Long enough for a node to notice its full disk before the lease falls due.
 DEAD_TTL_SECONDS = 3

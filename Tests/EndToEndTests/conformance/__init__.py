@@ -1,1 +1,1 @@
-"""Tools that rest on conditional writes, against three real nodes: docs/conformance.md."""
+"""Tools that rest on conditional writes, against three real nodes: docs/reference/conformance.md."""

@@ -14,7 +14,7 @@ from conformance.scenarios import CARELESS_SUFFIX, SCENARIOS
 from support.cluster import ROOT, Cluster
 from support.server import USERS
 
-PAGE = ROOT / "docs" / "conformance.md"
+PAGE = ROOT / "docs/reference/conformance.md"
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 HEAD = ("tool", "version", "each writer", "writers", "acknowledged", "lost", "refused (412)", "lost if conditions are ignored")
 

@@ -145,7 +145,7 @@ def test_the_chart_gives_the_objects_of_the_manifests(metric):
 
 
 def test_the_chart_mounts_the_ca_file_that_the_manual_names_for_openid():
-    config = yaml.safe_load(re.search(r"```yaml\n(openid:.*?)```", (ROOT / "docs/access.md").read_text(), re.DOTALL)[1])
+    config = yaml.safe_load(re.search(r"```yaml\n(openid:.*?)```", (ROOT / "docs/reference/access.md").read_text(), re.DOTALL)[1])
     done = helm("template", config=config, readers={"enabled": True}, secretMounts=["tls"])
     assert done.returncode == 0, done.stderr
     by_kind = {each["kind"]: each for each in yaml.safe_load_all(done.stdout)}

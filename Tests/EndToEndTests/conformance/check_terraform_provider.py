@@ -158,7 +158,7 @@ def test_every_resource_is_applied_changed_and_destroyed(recorder, terraform):
 @pytest.mark.parametrize("more", ["", "skip_credentials_validation = true\nskip_requesting_account_id = true\n"])
 def test_the_provider_block_of_the_manual_works(recorder, terraform, tmp_path, more):
     node = next(recorder.nodes)
-    block = re.search(r'^provider "aws" \{.*?^\}', (ROOT / "docs" / "access.md").read_text(), re.DOTALL | re.MULTILINE)[0]
+    block = re.search(r'^provider "aws" \{.*?^\}', (ROOT / "docs/reference/access.md").read_text(), re.DOTALL | re.MULTILINE)[0]
     block = block.replace(":9000", f":{node.s3_port}").replace("endpoints {", more + "endpoints {")
     if more:
         # Without an account id the provider does not use S3 Control. If it did, the recorder would see it.

@@ -18,7 +18,7 @@ from support.keys import Objects, new_key, rewrap, unavailable, wait_for_gauge
 from support.server import freeze
 
 ROOT_TOKEN = "root-of-this-test"
-POLICY = re.search(r"```hcl\n(.*?)```", (ROOT / "docs/operations/encryption.md").read_text(), re.DOTALL)[1]
+POLICY = re.search(r"```hcl\n(.*?)```", (ROOT / "docs/reference/encryption.md").read_text(), re.DOTALL)[1]
 
 
 class Vault:

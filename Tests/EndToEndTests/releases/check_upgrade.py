@@ -1,4 +1,4 @@
-"""Follows docs/operations/upgrade.md with a real build of the previous release.
+"""Follows docs/guide/upgrade.md with a real build of the previous release.
 
 script/check-upgrade runs this file, with that release's Python client in PYTHONPATH.
 """

@@ -1,4 +1,4 @@
-"""HAProxy and the nodes as docs/operations/balance.md sets them up, and a slow disk. Needs only the standard library."""
+"""HAProxy and the nodes as docs/reference/balance.md sets them up, and a slow disk. Needs only the standard library."""
 
 import contextlib
 import os
@@ -10,7 +10,7 @@ import types
 from support.cluster import ROOT, free_ports, wait_until
 from support.light import LightClient
 
-PAGE = (ROOT / "docs/operations/balance.md").read_text()
+PAGE = (ROOT / "docs/reference/balance.md").read_text()
 
 
 def slow_disk(directory):

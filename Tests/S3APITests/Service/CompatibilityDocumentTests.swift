@@ -3,13 +3,13 @@ import Foundation
 import S3API
 import Testing
 
-@Suite("docs/s3-compatibility.md and the router name the same operations")
+@Suite("docs/reference/s3-compatibility.md and the router name the same operations")
 struct CompatibilityDocumentTests {
     /// The first cells of the table under a heading, in order.
     private func table(under heading: String) throws -> [String] {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent().deletingLastPathComponent()
-        let text = try String(contentsOf: root.appendingPathComponent("docs/s3-compatibility.md"), encoding: .utf8)
+        let text = try String(contentsOf: root.appendingPathComponent("docs/reference/s3-compatibility.md"), encoding: .utf8)
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         let start = try #require(lines.firstIndex(of: "## " + heading))
         let section = lines[(start + 1)...].prefix { !$0.hasPrefix("## ") }

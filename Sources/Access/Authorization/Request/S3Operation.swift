@@ -1,6 +1,6 @@
 package import AccessPolicy
 
-/// An operation of the S3 API, in the order of docs/s3-compatibility.md. Its `row` holds the facts about it.
+/// An operation of the S3 API, in the order of docs/reference/s3-compatibility.md. Its `row` holds the facts about it.
 package enum S3Operation: Sendable, CaseIterable {
     case listBuckets
     case createBucket, headBucket, deleteBucket, getBucketLocation, getBucketVersioning, putBucketVersioning

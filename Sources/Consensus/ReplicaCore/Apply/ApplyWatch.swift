@@ -1,7 +1,7 @@
 package import Raft
 
 /// Decides whether this node's applier is stalled, so that the node should neither lead nor keep its clients
-/// (docs/operations/balance.md).
+/// (docs/reference/balance.md).
 ///
 /// Time alone is no evidence, because an entry may be long or all nodes slow. Another voter must have finished the same
 /// entries and be ready to take over. Consensus does not depend on the verdict.

@@ -1,7 +1,7 @@
 package import Raft
 
 /// How well a member's disks let it serve, from best to worst. Leadership, campaigns, readiness and the status all go by it
-/// (docs/operations/balance.md). It always counts relative to the others, so one of them leads even if none is fit.
+/// (docs/reference/balance.md). It always counts relative to the others, so one of them leads even if none is fit.
 package enum Fitness: String, Comparable, Sendable, CaseIterable {
     case fit
     /// It refuses large objects, or soon will.

@@ -1,6 +1,6 @@
 package import Raft
 
-/// What keeps a member from serving all reads and writes as a voter (docs/operations/takeover.md).
+/// What keeps a member from serving all reads and writes as a voter (docs/reference/takeover.md).
 ///
 /// Unlike a `NodeProblem`, a lack does not make the member unhealthy. Its bits lie above theirs, so both travel in one finding.
 package struct Lacks: OptionSet, Hashable, Sendable {

@@ -1,5 +1,5 @@
 /// Decides whether a node is cut off from the quorum, so that its clients should go elsewhere instead of waiting
-/// (docs/operations/balance.md). A missing leader is no such evidence, because every election begins that way.
+/// (docs/reference/balance.md). A missing leader is no such evidence, because every election begins that way.
 ///
 /// Consensus does not depend on the verdict. A wrong one only ends requests early.
 package struct QuorumWatch: Sendable {

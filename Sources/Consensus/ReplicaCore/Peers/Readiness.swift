@@ -1,4 +1,4 @@
-/// Decides whether a load balancer should send requests to a node (docs/operations/balance.md).
+/// Decides whether a load balancer should send requests to a node (docs/reference/balance.md).
 ///
 /// A node that works, but badly, leaves only if others can take its clients. Otherwise a heavy load would remove all nodes at once.
 package struct Readiness: Sendable {

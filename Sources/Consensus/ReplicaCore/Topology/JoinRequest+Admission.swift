@@ -33,7 +33,7 @@ extension JoinRequest {
             guard !isMember else { return }
             throw .because(
                 .conflict,
-                "node \(node) was removed from this cluster; join as a new node in another directory, and keep this mx_path while `site lost` lists objects (docs/operations/lost-bodies.md says how to copy their bodies back)"
+                "node \(node) was removed from this cluster; join as a new node in another directory, and keep this mx_path while `site lost` lists objects (docs/troubleshooting/lost-bodies.md says how to copy their bodies back)"
             )
         }
         guard isMember else { return }

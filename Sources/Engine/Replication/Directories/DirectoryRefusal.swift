@@ -47,7 +47,7 @@ package struct DirectoryRefusal: Error, Hashable, Sendable, CustomStringConverti
             return
                 "\(subject) was written by a newer release\(versions). Nothing was changed. Start that release or a later one"
         }
-        return "\(subject) \(finding) Nothing was changed. \(wayOut). See docs/operations/lose-a-disk.md"
+        return "\(subject) \(finding) Nothing was changed. \(wayOut). See docs/troubleshooting/lose-a-disk.md"
     }
 
     private var wayOut: String {

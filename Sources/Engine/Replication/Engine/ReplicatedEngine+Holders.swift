@@ -82,7 +82,7 @@ extension ReplicatedEngine {
             guard hasSome ?? (command == .remove(leaver, isForced: false)) else { break }
             let reason =
                 hasSome == nil
-                ? "node \(leaver) does not answer, and may have bodies that are marked as lost; start it, or keep its mx_path and force its removal (docs/operations/lost-bodies.md)"
+                ? "node \(leaver) does not answer, and may have bodies that are marked as lost; start it, or keep its mx_path and force its removal (docs/troubleshooting/lost-bodies.md)"
                 : "node \(leaver) has bodies that are marked as lost; wait until it has passed them on, or force its removal"
             return .refused(.topology(TopologyRefusal(.conflict, reason)))
         default: break

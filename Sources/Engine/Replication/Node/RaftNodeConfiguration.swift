@@ -89,7 +89,7 @@ package enum RaftNodeError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .identity(let error): error.description
         case .state(let error): error.description
-        case .log(.refused(let refusal)): "the Raft log cannot be opened: \(refusal). See docs/operations/lose-a-disk.md"
+        case .log(.refused(let refusal)): "the Raft log cannot be opened: \(refusal). See docs/troubleshooting/lose-a-disk.md"
         case .log(let error): "the Raft log cannot be opened: \(error)"
         case .start(let error):
             if case .unknownVersion = error {

@@ -7,7 +7,7 @@ import ObjectDataStore
 import Raft
 import ReplicaCore
 
-/// Writes the state of a stopped member, or one that was set aside, to a snapshot file (docs/operations/lost-writes.md).
+/// Writes the state of a stopped member, or one that was set aside, to a snapshot file (docs/troubleshooting/lost-writes.md).
 ///
 /// It contacts no peer and no outside store. A backup's claim would bring back that of the old cluster, which the operator may have
 /// dropped, and until then that one keeps the bodies.

@@ -182,7 +182,7 @@ package enum NodeIdentityError: Error, Sendable, CustomStringConvertible {
         case .anotherCluster(let directory, let cluster, let joining):
             "\(directory) belongs to cluster \(cluster), and cannot join \(joining)"
         case .removed(let directory, let node, let cluster):
-            "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used. After a promotion, keep this mx_path while `site lost` lists objects (docs/operations/lost-bodies.md)"
+            "\(directory) belongs to node \(node), which was removed from cluster \(cluster) and cannot rejoin. A new node requires an empty data directory and an id that was never used. After a promotion, keep this mx_path while `site lost` lists objects (docs/troubleshooting/lost-bodies.md)"
         case .superseded(let directory, let cluster, let successor):
             "\(directory) belongs to cluster \(cluster), which was superseded by cluster \(successor). \(StopReason.advice(supersededBy: successor))"
         }

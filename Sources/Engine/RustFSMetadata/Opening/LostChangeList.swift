@@ -5,7 +5,7 @@ import ReplicaCore
 package import Replication
 import TextFormats
 
-/// The two files in which `rejoin` lists the lost changes (docs/operations/lost-writes.md).
+/// The two files in which `rejoin` lists the lost changes (docs/troubleshooting/lost-writes.md).
 package struct LostChangeList: Sendable {
     /// The files have all of them.
     private static let shownCountMax = 100

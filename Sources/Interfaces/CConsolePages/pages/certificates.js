@@ -8,7 +8,7 @@ const uses = {s3: "S3 and gRPC", admin: "Administration", admin_client_ca: "Admi
 
 /** @param {Certificate[]} certificates */
 export function* certificateProblems(certificates = []) {
-  const guide = () => h("small", "See docs/operations/certificates.md");
+  const guide = () => h("small", "See docs/reference/certificates.md");
   for (const {setting, state, expires, reload_error: error} of certificates) {
     if (state !== "valid") {
       const [tone, what] = state === "expired" ? ["bad", "has expired"] : ["warning", "expires soon"];

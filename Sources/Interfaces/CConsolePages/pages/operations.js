@@ -25,7 +25,7 @@ function follow(signal, draw) {
 
 export async function members(_, signal) {
   let status = (await overview()).node.cluster;
-  if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/operations/change-size.md to turn it into a cluster."))];
+  if (!status) return [head("Members"), note("warning", "This node is not part of a cluster", h("p", "See docs/reference/change-size.md to turn it into a cluster."))];
   const place = h("div.card");
   const ifSites = cell => (status.sites?.some(site => site.name !== "default") ? [cell] : []);
   const canLead = node => node.status === "healthy" || (node.status === "unhealthy" && node.problems?.length === 1 && node.problems[0].code === "disk_full");
@@ -67,7 +67,7 @@ export const replaceButton = (node, status, text) =>
 function askForNode(title, verb, path, status) {
   const progress = h("p.quiet", {role: "status"});
   ask(title, [
-    h("p", "First start the new node with an empty data directory, the cluster's secret and keys, and join: true (docs/operations/change-size.md)."),
+    h("p", "First start the new node with an empty data directory, the cluster's secret and keys, and join: true (docs/reference/change-size.md)."),
     field("Id of the new node", "id", {type: "number", min: 1, required: true, value: Math.max(...status.nodes.map(node => node.id)) + 1}),
     field("Peer address", "address", {required: true, placeholder: "host:7000"}), progress,
   ], verb, async ({id, address}) => {

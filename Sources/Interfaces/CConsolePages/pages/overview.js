@@ -52,19 +52,19 @@ function allIsWell(status) {
 }
 
 function* problems({node: {cluster: status, single, disks = [], not_ready}, reserved_bytes, master_key_missing, bodies_held, time: now}, history) {
-  const guide = page => h("small", `See docs/operations/${page}.md`);
+  const guide = page => h("small", `See ${page}`);
   const readLog = () => code("journalctl -u rustfs-metadata -n 100");
   if (status?.superseding_epoch) {
     yield note("bad", `This node was superseded by epoch ${status.superseding_epoch}`, h("p", `Reason: ${not_ready}.`));
   } else if (status?.nodes.length && status.state !== "stopped" && !status.leader_id) {
-    yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes are running and can reach each other."), guide("lose-the-quorum"));
+    yield note("bad", "The cluster has no leader", h("p", "Nothing can be read or written until a majority of the nodes are running and can reach each other."), guide("docs/troubleshooting/lose-the-quorum.md"));
   } else if (not_ready && status?.state === "ready") {
-    yield note("warning", "This node is asking load balancers to avoid it", h("p", `Reason: ${not_ready}.`), guide("balance"));
+    yield note("warning", "This node is asking load balancers to avoid it", h("p", `Reason: ${not_ready}.`), guide("docs/reference/balance.md"));
   } else if (not_ready) {
     yield note("bad", "This node is not serving requests", h("p", `Reason: ${not_ready}.`), readLog());
   }
   if (master_key_missing) {
-    yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("users"));
+    yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("docs/reference/users.md"));
   }
   if (status?.leader_id && status.nodes.some(node => node.role !== "learner" && toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
     yield note("warning", "The cluster is working, but will stop if one more node fails");
@@ -78,48 +78,48 @@ function* problems({node: {cluster: status, single, disks = [], not_ready}, rese
     const noted = ["silent", "other_disk", "disk_full", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
     const others = (node.problems ?? []).filter(problem => !noted.includes(problem.code));
     if (others.length) {
-      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("monitor"));
+      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("docs/guide/monitor.md"));
     }
     if (codes.includes("silent") && node.role === "learner") {
       yield note("warning", `Node ${node.id} is not responding`, h("p", `It is a ${roleOf(node)}, so the quorum does not depend on it.`), connection);
     } else if (codes.includes("silent")) {
       yield note(
         "bad", `Node ${node.id} is not responding`, h("p", `Start it again at ${node.address}. It will catch up automatically. If its disk is lost, replace it.`), connection,
-        code("systemctl start rustfs-metadata"), replace, guide("lose-a-node"));
+        code("systemctl start rustfs-metadata"), replace, guide("docs/troubleshooting/nodes.md"));
     } else if (node.status === "failed") {
-      yield note("bad", `Node ${node.id} has failed`, h("p", "See its log for the reason. A node that has lost its disk must be replaced."), readLog(), replace, guide("lose-a-disk"));
+      yield note("bad", `Node ${node.id} has failed`, h("p", "See its log for the reason. A node that has lost its disk must be replaced."), readLog(), replace, guide("docs/troubleshooting/lose-a-disk.md"));
     } else if (node.status === "lagging") {
       yield note("warning", `Node ${node.id} is behind`, h("p", "If this persists, check its disk and network."), code("rustfs-admin metadata lag"));
     }
   }
   if (status?.bodies.lost) {
-    yield note("bad", `${counted(status.bodies.lost, "large body was", "large bodies were")} lost in a promotion`, h("p", "Their objects cannot be read until a node of the old site rejoins."), code("rustfs-admin site lost"), guide("lost-bodies"));
+    yield note("bad", `${counted(status.bodies.lost, "large body was", "large bodies were")} lost in a promotion`, h("p", "Their objects cannot be read until a node of the old site rejoins."), code("rustfs-admin site lost"), guide("docs/troubleshooting/lost-bodies.md"));
   }
   if (status?.rival_clusters) {
-    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("sites"));
+    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("docs/reference/sites.md"));
   }
   if (single?.store.damage) {
-    yield note("bad", "This node's store is damaged", h("p", `Finding: ${single.store.damage}. There is no other copy, so restore a backup.`), guide("damaged-store"));
+    yield note("bad", "This node's store is damaged", h("p", `Finding: ${single.store.damage}. There is no other copy, so restore a backup.`), guide("docs/troubleshooting/damaged-store.md"));
   }
   if (single?.bodies.missing) {
-    yield note("bad", `${counted(single.bodies.missing, "large body is", "large bodies are")} damaged or missing`, h("p", "There is no other copy. List the objects, then upload them again or delete them."), code("rustfs-admin metadata verify"), guide("damaged-store"));
+    yield note("bad", `${counted(single.bodies.missing, "large body is", "large bodies are")} damaged or missing`, h("p", "There is no other copy. List the objects, then upload them again or delete them."), code("rustfs-admin metadata verify"), guide("docs/troubleshooting/damaged-store.md"));
   }
   if (bodies_held) {
-    yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("lose-a-disk"));
+    yield note("warning", `This node is holding back ${counted(bodies_held, "orphaned file")}`, h("p", "No object refers to them, and there are too many for failed uploads to explain. Check whether objects are missing."), guide("docs/troubleshooting/lose-a-disk.md"));
   }
   if (status?.store?.rebuilds) {
-    yield note("warning", "This node has rebuilt a damaged store from another node", h("p", "Look for the cause in its log, and check its disk."), guide("damaged-store"));
+    yield note("warning", "This node has rebuilt a damaged store from another node", h("p", "Look for the cause in its log, and check its disk."), guide("docs/troubleshooting/damaged-store.md"));
   }
   if (status?.bodies.damaged_blocks) {
     const {damaged_blocks, repaired_blocks} = status.bodies;
-    yield note("warning", "This node's disk is corrupting data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Replace the disk.`), guide("lose-a-disk"));
+    yield note("warning", "This node's disk is corrupting data", h("p", `${counted(damaged_blocks, "block")} found, ${repaired_blocks} repaired from other nodes. Replace the disk.`), guide("docs/troubleshooting/lose-a-disk.md"));
   }
   for (const {id, disk_free_bytes: free, problems: found = []} of status?.nodes ?? [{}]) {
     const states = id === status?.node_id ? disks.map(disk => disk.state) : [free < 4 * reserved_bytes && "low"];
     const isFull = states.includes("full") || found.some(problem => problem.code === "disk_full");
     if (!isFull && !states.includes("low")) continue;
     const [tone, how] = isFull ? ["bad", "full"] : ["warning", "almost full"];
-    yield note(tone, `The disk of ${id ? `node ${id}` : "this node"} is ${how}`, h("p", "Delete objects or old versions, or add disk space."), guide("full-disk"));
+    yield note(tone, `The disk of ${id ? `node ${id}` : "this node"} is ${how}`, h("p", "Delete objects or old versions, or add disk space."), guide("docs/troubleshooting/free-space.md"));
   }
   if (history.some(point => point.failed && point.time > now - 60)) {
     yield note("warning", "Requests have failed in the last minute", h("p", "The error codes are in this node's log."), readLog());

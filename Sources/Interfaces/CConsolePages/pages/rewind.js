@@ -1,4 +1,4 @@
-// The way back to what a folder was (docs/operations/rewind.md).
+// The way back to what a folder was (docs/reference/rewind.md).
 import {admin} from "./api.js";
 import {address, ask, button, counted, fill, h, later, number, reload, row, show, table, time} from "./ui.js";
 

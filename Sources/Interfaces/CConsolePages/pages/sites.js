@@ -30,11 +30,11 @@ export function* siteProblems(sites = []) {
   if (sites.length < 2) return;
   for (const site of sites) {
     if (isSilent(site)) {
-      yield note("bad", `Site ${site.name} is not responding`, h("p", "Check its nodes and the link to it."), h("small", "See docs/operations/sites.md"));
+      yield note("bad", `Site ${site.name} is not responding`, h("p", "Check its nodes and the link to it."), h("small", "See docs/reference/sites.md"));
     } else if (site.lag_ms && site.lag_ms > lagMillisecondsMax) {
       yield note("warning", `Site ${site.name} is ${seconds(site.lag_ms)} behind`, h("p", "Promoting it now would lose the writes of that time."), code("rustfs-admin site status"));
     } else if (site.can_take_over === false) {
-      yield note("warning", `Site ${site.name} cannot take over`, h("p", (site.lacks ?? []).join(" ")), h("small", "See docs/operations/takeover.md"));
+      yield note("warning", `Site ${site.name} cannot take over`, h("p", (site.lacks ?? []).join(" ")), h("small", "See docs/reference/takeover.md"));
     }
   }
 }

@@ -13,7 +13,7 @@ import {button, bytes, card, counted, every, facts, failure, field, form, h, lat
 /** @typedef {{pending: number, pending_bytes: number, buckets: string[], problem?: string}} Moves */
 /** @typedef {{default_place: string, in_charge: boolean, stores: Store[], cache: Record<string, number>, moves: Moves}} Outside */
 
-const guide = () => h("small", "See docs/operations/outside-store.md");
+const guide = () => h("small", "See docs/reference/outside-store.md");
 
 /** @param {string} place */
 const placeInWords = place => (place === "local" ? "The nodes' disks" : place);

@@ -9,7 +9,7 @@
 //   https://github.com/apple/swift-protobuf/
 
 /// An API for buckets, objects and their metadata. It serves the same data as the S3 endpoint, and adds transactions, a change
-/// feed, and bodies that the caller stores itself. See docs/grpc.md to get started.
+/// feed, and bodies that the caller stores itself. See docs/reference/grpc.md to get started.
 ///
 /// Any node accepts any call. Callers authenticate with HTTP Basic credentials, an access key and its secret key, in the
 /// `authorization` header. IAM and bucket policies authorize each call, using the same actions as S3.
@@ -46,7 +46,7 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
 
   /// The write is acknowledged once it is durable on the leader, and can still be lost. `modified_ms` and `applied_index` in the
   /// response do not describe such a write. Writes in a transaction are always strong, as are the other exceptions in
-  /// docs/consistency.md.
+  /// docs/reference/consistency.md.
   case eventual // = 1
 
   /// The level in the node's `write_consistency` setting. Earlier releases refuse it.

@@ -56,7 +56,7 @@ extension BucketCopy {
         var buckets: [Bucket]
     }
 
-    private static let advice = "find them on its drives and pass them with --unlisted (see docs/operations/migrate.md)"
+    private static let advice = "find them on its drives and pass them with --unlisted (see docs/reference/migrate.md)"
 
     /// Warns if the source is one that hides keys, and asks how many it has.
     func lookForUnlistedKeys(in buckets: [String]) async {

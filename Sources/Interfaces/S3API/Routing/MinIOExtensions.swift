@@ -3,7 +3,7 @@ import NIOHTTP1
 import TextFormats
 
 /// Refuses the extensions of MinIO that this service lacks, including unknown ones. If they were ignored, the request would succeed
-/// without doing what it says. docs/mc.md has the table.
+/// without doing what it says. docs/reference/mc.md has the table.
 enum MinIOExtensions {
     static var headerPrefix: String { "x-minio-" }
     static var archiveHeader: String { "x-amz-meta-snowball-auto-extract" }

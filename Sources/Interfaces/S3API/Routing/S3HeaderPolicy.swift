@@ -5,7 +5,7 @@ import TextFormats
 /// What becomes of headers that ask for things this service does not have.
 ///
 /// A header is refused by name where ignoring it would break what it promises, and
-/// ignored where nothing is lost. docs/s3-compatibility.md has the list.
+/// ignored where nothing is lost. docs/reference/s3-compatibility.md has the list.
 package enum S3HeaderPolicy {
     /// A request's headers, sorted in one walk. Each later look at `rest` is a walk over it, and most requests have little there.
     struct Sorted {

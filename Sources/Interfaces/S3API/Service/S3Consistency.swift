@@ -3,7 +3,7 @@ import MetadataState
 import NIOHTTP1
 import TextFormats
 
-/// How fresh reads of a request must be or of which moment, and when its write is answered: headers of this service beyond S3 (docs/consistency.md).
+/// How fresh reads of a request must be or of which moment, and when its write is answered: headers of this service beyond S3 (docs/reference/consistency.md).
 struct S3Consistency {
     static let prefix = "x-rustfs-"
     static let readHeader = "x-rustfs-read-consistency"

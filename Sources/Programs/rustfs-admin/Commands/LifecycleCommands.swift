@@ -6,7 +6,7 @@ import NIOHTTP1
 struct LifecycleCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lifecycle", abstract: "Preview, follow and pause the expiry of objects.",
-        discussion: "Set the rules themselves with an S3 client or in the console: see docs/operations/lifecycle.md.",
+        discussion: "Set the rules themselves with an S3 client or in the console: see docs/reference/lifecycle.md.",
         subcommands: [Status.self, PreviewLifecycle.self, Pause.self, Resume.self, ConfirmClock.self])
 
     struct Status: AdminCommand {

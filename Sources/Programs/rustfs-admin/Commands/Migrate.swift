@@ -17,7 +17,7 @@ struct Migrate: AsyncParsableCommand {
             The source is never modified. You can stop the command at any time; the next run copies what is missing. The exit \
             code is 1 if something was not copied or is still here although the source has deleted it, and 3 if everything was \
             copied but a policy grants fewer rights than in MinIO. Runs record their copies in a bucket named rustfs-migrate-…, \
-            which you delete at the end. docs/operations/migrate.md describes the steps.
+            which you delete at the end. docs/reference/migrate.md describes the steps.
             """)
 
     /// Not 1, because running the command again does not change it.

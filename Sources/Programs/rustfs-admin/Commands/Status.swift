@@ -27,10 +27,10 @@ struct Status: AdminCommand {
             "Scrub: \(round ?? "not started")",
         ]
         if bodies.diskFailing == true {
-            lines += ["", "The disk of mx_path fails or hangs. See docs/operations/lose-a-disk.md"]
+            lines += ["", "The disk of mx_path fails or hangs. See docs/troubleshooting/lose-a-disk.md"]
         }
         if bodies.missing > 0 || status.store?.damage != nil {
-            lines += ["", "Run `rustfs-admin metadata verify --deep`, and see docs/operations/damaged-store.md#a-single-node"]
+            lines += ["", "Run `rustfs-admin metadata verify --deep`, and see docs/troubleshooting/damaged-store.md#a-single-node"]
         }
         return lines
     }

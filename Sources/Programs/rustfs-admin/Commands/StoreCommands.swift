@@ -5,7 +5,7 @@ import NIOHTTP1
 struct StoreCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "store", abstract: "Inspect and maintain the outside stores that hold large bodies.",
-        discussion: "Stores are defined under 'stores' in the nodes' configuration. See docs/operations/outside-store.md.",
+        discussion: "Stores are defined under 'stores' in the nodes' configuration. See docs/reference/outside-store.md.",
         subcommands: [
             List.self, Check.self, Scrub.self, Sweep.self, Claims.self, DropClaim.self, Adopt.self, ConfirmDeletion.self,
             ConfirmBucket.self,

@@ -1,4 +1,4 @@
-/// The part of a quota that limits metadata: all replicated state but the objects' content (docs/operations/quotas.md).
+/// The part of a quota that limits metadata: all replicated state but the objects' content (docs/reference/quotas.md).
 package enum Allowance {
     /// Some hundred buckets, or about 25,000 ordinary versions, however small the quota is.
     package static let baseByteCount: UInt64 = 8 << 20

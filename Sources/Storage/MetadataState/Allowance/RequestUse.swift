@@ -1,4 +1,4 @@
-/// The size of the request records of an account, or of one of its users (docs/operations/quotas.md).
+/// The size of the request records of an account, or of one of its users (docs/reference/quotas.md).
 package struct RequestUse: FieldRecord {
     /// Lets a user whose lasting records are full retry some thousand writes. It is larger than any one record.
     package static let retryReserveByteCount: UInt64 = 2 << 20

@@ -45,7 +45,7 @@ def check(directory: pathlib.Path, file: pathlib.Path, data: bytes) -> str:
 
 
 def configuration(m: Mutator, directory: pathlib.Path) -> Iterator[Case]:
-    numeric = re.findall(r"(?m)^\| `([\w.]+)` \| (?:integer|duration).*?\| `(\w+)`", (ROOT / "docs/configuration.md").read_text())
+    numeric = re.findall(r"(?m)^\| `([\w.]+)` \| (?:integer|duration).*?\| `(\w+)`", (ROOT / "docs/reference/configuration.md").read_text())
     while True:
         if m.one_in(2):
             data = m.data(DOCUMENT)

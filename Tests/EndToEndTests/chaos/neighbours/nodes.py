@@ -1,4 +1,4 @@
-"""Three nodes with the settings for 2 GB from docs/operations/tune.md, and what can be measured of them."""
+"""Three nodes with the settings for 2 GB from docs/reference/tune.md, and what can be measured of them."""
 
 import collections
 import contextlib
@@ -21,7 +21,7 @@ CAP_MIB = 2048
 
 
 def recommended() -> dict[str, int]:
-    lines = (ROOT / "docs/operations/tune.md").read_text().splitlines()
+    lines = (ROOT / "docs/reference/tune.md").read_text().splitlines()
     names, values = (re.findall("`(.+?)`", next(line for line in lines if line.startswith(start))) for start in ("| RAM |", "| 2 GB |"))
     return dict(zip(names, map(int, values), strict=True))
 
