@@ -1,4 +1,4 @@
-# Builds the image of script/package from source: docs/guide/install.md#container.
+# Builds the image of script/package from source: docs/reference/packages.md#container.
 FROM swift:6.3-bookworm AS build
 WORKDIR /source
 COPY . .

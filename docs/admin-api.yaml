@@ -13,7 +13,7 @@ info:
     response is 421 with the code `UnknownHost`.
 
     `/metrics` and `/metadata/status` name buckets, accounts and stores only to administrators and to the holder of
-    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see docs/guide/monitor.md).
+    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see docs/reference/monitoring.md).
 
     `POST /join` requires a join token, and accepts no other credentials.
     All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
@@ -1670,7 +1670,7 @@ components:
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
+        rival_clusters: { type: array, items: { type: string }, description: "Unrelated clusters that accept writes and claim the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
         single_node: { type: boolean, description: "Present only on a single node. It has id 1 and no `nodes`, and `bodies.missing` counts its damaged or missing bodies." }
@@ -1734,7 +1734,7 @@ components:
               fitness: { type: string, enum: [short_of_space, without_bodies, full, stalled], description: Absent while its disks are sound. }
               problems:
                 type: array
-                description: Why the member is not healthy. docs/guide/monitor.md lists the codes.
+                description: Why the member is not healthy. docs/reference/monitoring.md lists the codes.
                 items:
                   type: object
                   required: [code, message]
@@ -1901,7 +1901,7 @@ components:
         reason: { type: string, description: "Why this node is not ready." }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
+        rival_clusters: { type: array, items: { type: string }, description: "Unrelated clusters that accept writes and claim the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
     Switch:

@@ -1,4 +1,4 @@
-"""The commands of docs/reference/backup.md and of the packaged jobs, run by an unprivileged user."""
+"""The manual's commands for backups and restores, and those of the packaged jobs, run by an unprivileged user."""
 
 import contextlib
 import json
@@ -24,7 +24,8 @@ from support.keyring import encryption_section
 from support.outside import stores_section
 from support.server import Server, write_configuration
 
-MANUAL = (ROOT / "docs/reference/backup.md").read_text()
+PAGES = "guide/backup.md", "guide/restore.md", "reference/backup.md", "reference/packages.md"
+MANUAL = "".join((ROOT / "docs" / page).read_text() for page in PAGES)
 TOKEN = secrets.token_hex(32)
 AS_USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.getuid() == 0 else []
 # Root's TMPDIR may be closed to that user.
@@ -228,7 +229,8 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
     fresh.run("rustfs-admin bucket place --default --in far; rustfs-admin bucket place --bucket locked --in local")
     write_objects(nodes[0])
     put(s3, "plain", "sealed", ServerSideEncryption="AES256")
-    fresh.run(*blocks("Create a backup"), token=False)
+    (shell,), (create,) = blocks("Administer the node"), blocks("Create a backup")
+    fresh.run(shell + create, token=False)
 
     user = write_access(nodes[0])
     put(s3, "plain", "customer key", **CUSTOMER_KEY)
@@ -258,7 +260,7 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
     for node in nodes:
         node.configuration_path.write_text(node.configuration_path.read_text().replace(stores, ""))
     restore, check = blocks("Recover from a total loss")
-    fresh.run(restore)
+    fresh.run(restore.replace("--from full.snap", "--from monday.snap --base full.snap"))
     fresh.cluster.start()
     wait_until(lambda: sum(row["role"] != "learner" for row in nodes[0].status()["nodes"]) == 3, 120, "three voters")
     # The doctor comes last, and objects only to the default keys that this test uses.
@@ -297,7 +299,7 @@ def test_the_lifecycle_rule_removes_old_backups_and_abandoned_uploads_and_the_re
     single.run(f"{CREATE} --self-contained --to s3://backups/monthly/kept.snap")
     s3.create_multipart_upload(Bucket="backups", Key="daily/crashed.snap")
     assert stored(target, "daily/")
-    s3.put_bucket_lifecycle_configuration(Bucket="backups", LifecycleConfiguration=json.loads(*blocks("With lifecycle rules", "json")))
+    s3.put_bucket_lifecycle_configuration(Bucket="backups", LifecycleConfiguration=json.loads(*blocks("Delete old backups", "json")))
     wait_until(lambda: not stored(target, "daily/") and not s3.list_multipart_uploads(Bucket="backups").get("Uploads"), 120, "expiry")
     single.destroy()
     single.run("rustfs-metadata restore --from s3://backups/monthly/kept.snap --data-dir /var/lib/rustfs-metadata")

@@ -18,9 +18,9 @@ EVENTUAL = {"x-rustfs-read-consistency": "eventual"}
 ORDINARY, FROZEN, FOUNDING, FOLLOWING, SUPERSEDED = 0, 1, 2, 3, 5
 
 
-def runbook(cluster, heading, places, page="docs/reference/sites.md"):
+def runbook(cluster, heading, places, pages=("reference/sites.md", "troubleshooting/promotion.md")):
     """Runs the commands under a heading, with this test's endpoints and paths in the place of the examples."""
-    section = (ROOT / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
+    section = "".join((ROOT / "docs" / page).read_text() for page in pages).split(f"# {heading}\n")[1].split("\n#")[0]
     (script,) = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
     for example, real in places.items():
         script = script.replace(example, str(real))
@@ -216,7 +216,7 @@ def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(ow
     assert [identity(node) for node in cluster.nodes] == before
 
     places = {"http://127.0.0.1:9100": first.admin_url}
-    succeeds(runbook(cluster, "If a majority of the disks is lost", places, page="docs/troubleshooting/lose-the-quorum.md"))
+    succeeds(runbook(cluster, "If a majority of the disks is lost", places, pages=["troubleshooting/lose-the-quorum.md"]))
     cluster.wait_until_ready(nodes=[first])
     put(first, "/docs/after", b"after")
     first.kill()

@@ -100,7 +100,7 @@ def test_pods_as_the_stateful_set_has_them_move_and_get_over_a_lost_volume(machi
         start(pod)
         assert s3(pod, "first/hour") == "kept"
 
-    # The steps of docs/guide/install.md.
+    # The steps of docs/reference/packages.md.
     admin = ["podman", "exec", pods[0], "rustfs-admin", "metadata"]
     delete(pods[2])
     machine("rm", "-r", f"/var/lib/{pods[2]}")

@@ -127,7 +127,7 @@ def test_install_upgrade_remove_and_purge(debian):
 
 
 def test_the_tarball_leads_to_a_cluster_in_which_the_doctor_finds_nothing(debian):
-    """The steps of docs/guide/install.md. The second and third nodes share the machine, so they get transient units."""
+    """The steps of docs/reference/packages.md. The second and third nodes share the machine, so they get transient units."""
     debian("sh", "-ec", f"""cd /root; tar -xf /{TARBALL.name}
         rustfs-metadata/configure-cluster cluster 127.0.0.1 127.0.0.2 127.0.0.3
         echo RUSTFS_BACKUP_TO={BACKUPS}/ >cluster/127.0.0.1/backup.env

@@ -1,4 +1,4 @@
-# A daily backup of the nodes in compose.yaml: docs/reference/backup.md#schedule-backups. script/package fills in the version.
+# A daily backup of the nodes in compose.yaml: docs/reference/backup.md#compose. script/package fills in the version.
 services:
   backup:
     image: localhost/rustfs-metadata:@VERSION@

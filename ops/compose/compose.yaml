@@ -1,4 +1,4 @@
-# Three nodes on one machine: docs/guide/install.md. script/package fills in the version.
+# Three nodes on one machine: docs/reference/packages.md. script/package fills in the version.
 x-environment: &environment
   RUSTFS_ACCESS_KEY: ${RUSTFS_ACCESS_KEY:?set it in .env}
   RUSTFS_SECRET_KEY: ${RUSTFS_SECRET_KEY:?set it in .env}

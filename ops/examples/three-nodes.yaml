@@ -19,7 +19,7 @@ s3:
   #     canonical_id: invoices
   #     display_name: Invoices
 
-# Of the S3 endpoint. The certificate names what clients connect to (docs/reference/cluster.md#how-clients-reach-the-nodes).
+# Of the S3 endpoint. The certificate names what clients connect to (docs/guide/install.md#give-clients-one-name).
 tls:
   certificate_file: /etc/rustfs-metadata/server.crt
   private_key_file: /etc/rustfs-metadata/server.key

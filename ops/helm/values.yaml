@@ -1,4 +1,4 @@
-# See docs/guide/install.md#kubernetes. The objects have fixed names, so give each cluster its own namespace.
+# See docs/reference/packages.md#kubernetes. The objects have fixed names, so give each cluster its own namespace.
 image:
   repository: localhost/rustfs-metadata
   # The default is the chart's version.

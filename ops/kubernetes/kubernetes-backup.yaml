@@ -1,4 +1,4 @@
-# A daily backup of the nodes in kubernetes.yaml: docs/reference/backup.md#schedule-backups. script/package fills in the version.
+# A daily backup of the nodes in kubernetes.yaml: docs/reference/backup.md#kubernetes. script/package fills in the version.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

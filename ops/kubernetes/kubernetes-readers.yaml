@@ -1,4 +1,4 @@
-# Readers for the cluster of kubernetes.yaml: docs/guide/install.md. script/package fills in the version.
+# Readers for the cluster of kubernetes.yaml: docs/reference/packages.md. script/package fills in the version.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,4 +1,4 @@
-# Three nodes on three machines: docs/guide/install.md. script/package fills in the version.
+# Three nodes on three machines: docs/reference/packages.md. script/package fills in the version.
 apiVersion: v1
 kind: ConfigMap
 metadata:

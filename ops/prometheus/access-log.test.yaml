@@ -30,4 +30,4 @@ tests:
           - exp_labels: {severity: warning, job: rustfs-metadata, instance: a}
             exp_annotations:
               summary: Node a has dropped lines of its log, which may include audit lines
-              description: The reader of its standard error is stuck or gone, or the disk is full. See docs/guide/monitor.md#the-log
+              description: The reader of its standard error is stuck or gone, or the disk is full. See docs/reference/monitoring.md#the-log

@@ -17,7 +17,7 @@ tests:
               summary: There is no good backup from the last 36 hours
               description: >-
                 Check the log of the backup job, or schedule one.
-                See docs/reference/backup.md#the-last-good-backup
+                See docs/guide/backup.md#check-the-last-good-backup
       - {eval_time: 140m, alertname: MetadataBackupOverdue}
   - name: a cluster that was never backed up
     interval: 5m
@@ -40,5 +40,5 @@ tests:
               summary: a has written an incomplete backup
               description: >-
                 It lacks objects that cannot be read, or its claim. The log of the backup job names them.
-                See docs/reference/backup.md#incomplete-backups
+                See docs/troubleshooting/backups.md#incomplete-backups
       - {eval_time: 20m, alertname: MetadataBackupIncomplete}

@@ -68,11 +68,11 @@ tests:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: 10% of the S3 requests on a fail
-              description: The node's log has the causes. See docs/guide/monitor.md#requests-fail
+              description: The node's log has the causes. See docs/troubleshooting/requests.md#server-errors
       - eval_time: 10m
         alertname: MetadataGRPCErrors
         exp_alerts:
           - exp_labels: {job: rustfs-metadata, instance: a, severity: warning}
             exp_annotations:
               summary: 10% of the gRPC calls on a fail
-              description: The node's log has the causes. See docs/guide/monitor.md#requests-fail
+              description: The node's log has the causes. See docs/troubleshooting/requests.md#server-errors

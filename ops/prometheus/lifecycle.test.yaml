@@ -18,7 +18,7 @@ tests:
               summary: Lifecycle rules are not keeping up
               description: >-
                 A pass is due but makes no progress, or a bucket has not begun one for two days.
-                See docs/guide/monitor.md#lifecycle-is-stalled
+                See docs/troubleshooting/expiry.md#lifecycle-is-stalled
   - name: one bucket falls behind while others are scanned
     interval: 1m
     input_series:
@@ -33,7 +33,7 @@ tests:
               summary: Lifecycle rules are not keeping up
               description: >-
                 A pass is due but makes no progress, or a bucket has not begun one for two days.
-                See docs/guide/monitor.md#lifecycle-is-stalled
+                See docs/troubleshooting/expiry.md#lifecycle-is-stalled
   - name: a pause is no stall, but must not be forgotten
     interval: 1m
     input_series:
@@ -50,7 +50,7 @@ tests:
               summary: Lifecycle has been paused for six hours
               description: >-
                 Nothing expires until someone runs `rustfs-admin lifecycle resume`.
-                See docs/reference/lifecycle.md#a-rule-was-a-mistake
+                See docs/troubleshooting/expiry.md#a-rule-was-a-mistake
   - name: a queue that nobody reads raises one alert until it is empty, and a busy one raises none
     interval: 1m
     input_series:
@@ -67,7 +67,7 @@ tests:
               summary: Released bodies of unread have waited for more than a day
               description: >-
                 No program has acknowledged them, so the external store may be leaking space.
-                See docs/guide/monitor.md#released-bodies-are-not-acknowledged
+                See docs/troubleshooting/free-space.md#released-bodies-are-not-acknowledged
       - {eval_time: 55m, alertname: MetadataReleasedBodiesWaiting}
   - name: a stuck worker is named until it recovers
     interval: 1m
@@ -84,5 +84,5 @@ tests:
               summary: The worker lifecycle on node a is stuck
               description: >-
                 `rustfs-admin worker list` on that node shows its last error.
-                See docs/reference/workers.md#a-worker-is-stuck
+                See docs/troubleshooting/background.md#a-worker-is-stuck
       - {eval_time: 20m, alertname: MetadataWorkerStuck}

@@ -18,7 +18,7 @@ tests:
               summary: Node a cannot use the outside store ceph
               description: >-
                 Requests for its large objects fail. `rustfs-admin store list` names the cause.
-                See docs/reference/outside-store.md#a-store-is-failing
+                See docs/troubleshooting/outside-store.md#a-store-is-failing
       - {eval_time: 25m, alertname: MetadataOutsideStoreErrors}
   - name: a store that is up fails more and more requests
     interval: 1m
@@ -36,7 +36,7 @@ tests:
               summary: Over 5% of the requests from a to the outside store ceph fail
               description: >-
                 Retries do not help. The node's log has the cause.
-                See docs/reference/outside-store.md#a-store-is-failing
+                See docs/troubleshooting/outside-store.md#a-store-is-failing
   - name: reads become slow
     interval: 1m
     input_series:
@@ -53,7 +53,7 @@ tests:
               summary: The outside store ceph is slow
               description: >-
                 A tenth of the reads wait more than a second for their first byte.
-                See docs/reference/outside-store.md#a-store-is-failing
+                See docs/troubleshooting/outside-store.md#a-store-is-failing
   - name: a scrub or a read finds a loss, and strays are none
     interval: 1m
     input_series:
@@ -70,7 +70,7 @@ tests:
               summary: The outside store ceph has missing or damaged segments
               description: >-
                 Some objects or backups cannot be read. `rustfs-admin store scrub` lists them.
-                See docs/reference/outside-store.md#segments-are-missing-or-damaged
+                See docs/troubleshooting/outside-store.md#segments-are-missing-or-damaged
       - {eval_time: 4m, alertname: MetadataOutsideDataLost}
       - {eval_time: 8m, alertname: MetadataOutsideDataLost, exp_alerts: *DataLost}
   - name: a long move is no alarm until it stops
@@ -88,7 +88,7 @@ tests:
               summary: Some bodies are not moving
               description: >-
                 They stay where they are. `rustfs-admin store list` on the leader names the cause.
-                See docs/reference/outside-store.md#a-move-does-not-finish
+                See docs/troubleshooting/outside-store.md#a-move-does-not-finish
   - name: one move keeps failing while others succeed
     interval: 1m
     input_series:
@@ -111,7 +111,7 @@ tests:
               summary: Deleted bodies are not being removed from ceph
               description: >-
                 `rustfs-admin store list` on the leader names the cause.
-                See docs/reference/outside-store.md#space-is-not-freed
+                See docs/troubleshooting/free-space.md#an-outside-store-frees-no-space
       - {eval_time: 182m, alertname: MetadataOutsideLineageConflict}
       - eval_time: 186m
         alertname: MetadataOutsideLineageConflict
@@ -121,7 +121,7 @@ tests:
               summary: Another history of this cluster has used the outside store ceph
               description: >-
                 A data directory was cloned or rolled back, so deletion has stopped.
-                See docs/reference/outside-store.md#a-data-directory-was-cloned-or-rolled-back
+                See docs/troubleshooting/claims.md#a-data-directory-was-cloned-or-rolled-back
       - {eval_time: 186m, alertname: MetadataOutsideCollectionFailing}
   - name: a deletion that needs a confirmation alerts at once, and only once
     interval: 1m
@@ -138,5 +138,5 @@ tests:
               summary: More than half of the outside store ceph is due for deletion
               description: >-
                 Deletion has stopped. Find out why before you confirm it.
-                See docs/reference/outside-store.md#too-much-would-be-deleted
+                See docs/troubleshooting/free-space.md#too-much-would-be-deleted
       - {eval_time: 186m, alertname: MetadataOutsideCollectionFailing}

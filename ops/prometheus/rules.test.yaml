@@ -72,7 +72,7 @@ tests:
               summary: Node a is not ready
               description: >-
                 The node responds but is not serving requests. GET /metadata/status shows the reason.
-                See docs/reference/cluster.md#health-checks-and-status
+                See docs/reference/monitoring.md#health-checks-and-status
   - name: a problem that two nodes report is one alert, and one that has its own alert is none
     interval: 10s
     input_series:
@@ -90,7 +90,7 @@ tests:
               summary: 'Node 3 is not healthy: cloned'
               description: >-
                 Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
-                See docs/guide/monitor.md#a-member-is-not-healthy
+                See docs/troubleshooting/nodes.md#a-member-is-not-healthy
   - name: a node lacks the master key
     interval: 10s
     input_series:
@@ -106,7 +106,7 @@ tests:
               summary: Node a rejects all users
               description: >-
                 It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
-                See docs/reference/users.md#users-are-rejected
+                See docs/troubleshooting/keys.md#users-are-rejected
   - name: a node is far behind for a minute
     interval: 10s
     input_series:
@@ -189,7 +189,7 @@ tests:
               description: >-
                 It ran out of disk space or file descriptors, took part in a promotion, or is a reader that had to join again.
                 The log shows the cause.
-                See docs/reference/stop-and-restart.md#when-storage-fails
+                See docs/troubleshooting/nodes.md#when-storage-fails
       - {eval_time: 36m, alertname: MetadataSelfRestarts}
   - name: bodies are missing for long
     interval: 1m
@@ -207,7 +207,7 @@ tests:
               summary: Node a lacks 3 object bodies
               description: >-
                 Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
-                See docs/reference/cluster.md#troubleshooting
+                See docs/troubleshooting/nodes.md#other-problems-in-a-cluster
   - name: orphaned bodies are held back
     interval: 1m
     input_series:
@@ -240,7 +240,7 @@ tests:
               summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/guide/monitor.md#failed-authentication
+                See docs/troubleshooting/requests.md#failed-authentication
   - name: wrong keys by gRPC count alone, and together with those by S3
     interval: 1m
     input_series:
@@ -257,13 +257,13 @@ tests:
               summary: Node a has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/guide/monitor.md#failed-authentication
+                See docs/troubleshooting/requests.md#failed-authentication
           - exp_labels: {job: rustfs-metadata, instance: b, severity: warning}
             exp_annotations:
               summary: Node b has rejected 120 requests with invalid keys in ten minutes
               description: >-
                 Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-                See docs/guide/monitor.md#failed-authentication
+                See docs/troubleshooting/requests.md#failed-authentication
   - name: strangers knock at the port of the peers
     interval: 1m
     input_series:
@@ -278,7 +278,7 @@ tests:
               summary: 30 connections to the peer port of a have failed to authenticate in ten minutes
               description: >-
                 Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
-                See docs/guide/monitor.md#failed-authentication
+                See docs/troubleshooting/requests.md#failed-authentication
   - name: a webhook takes no events
     interval: 5m
     input_series:
@@ -294,7 +294,7 @@ tests:
               summary: The webhook hook has not accepted events for 15m 0s
               description: >-
                 Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
-                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+                See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
       - {eval_time: 90m, alertname: MetadataNotificationsExpiring}
       - eval_time: 110m
         alertname: MetadataNotificationsExpiring
@@ -304,7 +304,7 @@ tests:
               summary: Events for the webhook hook have used 62.5% of their retention
               description: >-
                 At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
-                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+                See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
   - name: a webhook has missed events
     interval: 5m
     input_series:
@@ -319,7 +319,7 @@ tests:
               summary: The webhook hook has missed events
               description: >-
                 The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
-                See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+                See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
   - name: either limit of a quota counts from 90%
     interval: 1m
     input_series:
@@ -339,13 +339,13 @@ tests:
               summary: The quota of bucket photos is at least 90% used
               description: >-
                 Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-                See docs/reference/quotas.md#a-quota-is-nearly-full
+                See docs/troubleshooting/free-space.md#a-quota-is-nearly-full
           - exp_labels: {job: rustfs-metadata, scope: account, name: alice, severity: warning}
             exp_annotations:
               summary: The quota of account alice is at least 90% used
               description: >-
                 Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-                See docs/reference/quotas.md#a-quota-is-nearly-full
+                See docs/troubleshooting/free-space.md#a-quota-is-nearly-full
   - name: so does either use of an allowance
     interval: 1m
     input_series:
@@ -376,7 +376,7 @@ tests:
               summary: Account alice has used at least 90% of its leases
               description: >-
                 Its requests for more fail once the limit is reached.
-                See docs/reference/quotas.md#an-account-is-near-a-limit
+                See docs/troubleshooting/free-space.md#an-account-is-near-a-limit
       - {eval_time: 24m, alertname: MetadataClientMemoryShort}
       - eval_time: 25m
         alertname: MetadataClientMemoryShort
@@ -411,7 +411,7 @@ tests:
               summary: The clock of a is in doubt
               description: >-
                 Objects expire late and retentions last longer until the clock is fixed or confirmed.
-                See docs/reference/lifecycle.md#a-clock-is-wrong
+                See docs/troubleshooting/expiry.md#a-clock-is-wrong
   - name: encryption keys are unavailable for more than a moment
     interval: 1m
     input_series:
@@ -426,4 +426,4 @@ tests:
               summary: Node a cannot use some encryption keys
               description: >-
                 Requests that need these keys fail. `rustfs-admin encryption status` names the cause.
-                See docs/reference/encryption.md#when-something-goes-wrong
+                See docs/troubleshooting/keys.md#encrypted-objects-cannot-be-read

@@ -1,4 +1,4 @@
-# Alerts for rustfs-metadata. Prometheus: rule_files. The job is called rustfs-metadata; see docs/guide/monitor.md.
+# Alerts for rustfs-metadata. Prometheus: rule_files. The job is called rustfs-metadata; see docs/reference/monitoring.md.
 groups:
   - name: rustfs-metadata
     rules:
@@ -36,7 +36,7 @@ groups:
           summary: "Node {{ $labels.instance }} is not ready"
           description: >-
             The node responds but is not serving requests. GET /metadata/status shows the reason.
-            See docs/reference/cluster.md#health-checks-and-status
+            See docs/reference/monitoring.md#health-checks-and-status
 
       # The problems that are left out have alerts of their own.
       - alert: MetadataNodeUnhealthy
@@ -50,7 +50,7 @@ groups:
           summary: "Node {{ $labels.node }} is not healthy: {{ $labels.problem }}"
           description: >-
             Do not stop another node until this is resolved. rustfs-admin metadata status explains the problem.
-            See docs/guide/monitor.md#a-member-is-not-healthy
+            See docs/troubleshooting/nodes.md#a-member-is-not-healthy
 
       - alert: MetadataDiskFull
         expr: >-
@@ -102,7 +102,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the S3 requests on {{ $labels.instance }} fail"
           description: >-
             The node's log has the causes.
-            See docs/guide/monitor.md#requests-fail
+            See docs/troubleshooting/requests.md#server-errors
 
       - alert: MetadataGRPCErrors
         expr: >-
@@ -115,7 +115,7 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the gRPC calls on {{ $labels.instance }} fail"
           description: >-
             The node's log has the causes.
-            See docs/guide/monitor.md#requests-fail
+            See docs/troubleshooting/requests.md#server-errors
 
       - alert: MetadataMasterKeyMissing
         expr: rustfs_metadata_master_key_missing{job="rustfs-metadata"} == 1
@@ -126,7 +126,7 @@ groups:
           summary: "Node {{ $labels.instance }} rejects all users"
           description: >-
             It lacks the master key that encrypts their secret keys. Keys from the configuration still work.
-            See docs/reference/users.md#users-are-rejected
+            See docs/troubleshooting/keys.md#users-are-rejected
 
       # Under load, a far voter always has many entries in flight.
       - alert: MetadataHighLag
@@ -190,7 +190,7 @@ groups:
           description: >-
             It ran out of disk space or file descriptors, took part in a promotion, or is a reader that had to join again.
             The log shows the cause.
-            See docs/reference/stop-and-restart.md#when-storage-fails
+            See docs/troubleshooting/nodes.md#when-storage-fails
 
       - alert: MetadataSingleNodeDamaged
         expr: rustfs_metadata_single_node_damage{job="rustfs-metadata"} > 0
@@ -214,7 +214,7 @@ groups:
           summary: "Node {{ $labels.instance }} lacks {{ $value }} object bodies"
           description: >-
             Repair is not making progress. Meanwhile the node reads these bodies from peers and does not count towards their quorum.
-            See docs/reference/cluster.md#troubleshooting
+            See docs/troubleshooting/nodes.md#other-problems-in-a-cluster
 
       - alert: MetadataBodiesHeld
         expr: rustfs_metadata_bodies_held{job="rustfs-metadata"} > 0
@@ -236,7 +236,7 @@ groups:
           summary: "The webhook {{ $labels.target }} has not accepted events for {{ $value | humanizeDuration }}"
           description: >-
             Events are waiting for delivery. The leader logs the reason (A notification target is not accepting events).
-            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+            See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsExpiring
         expr: >-
@@ -249,7 +249,7 @@ groups:
           summary: "Events for the webhook {{ $labels.target }} have used {{ $value | humanizePercentage }} of their retention"
           description: >-
             At 100% the oldest events expire and are never delivered. Fix the webhook, or remove it from the configuration.
-            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+            See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataNotificationsLost
         expr: increase(rustfs_metadata_notifications_gaps_total{job="rustfs-metadata"}[1h]) > 0
@@ -259,7 +259,7 @@ groups:
           summary: "The webhook {{ $labels.target }} has missed events"
           description: >-
             The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
-            See docs/guide/monitor.md#a-webhook-is-not-accepting-events
+            See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
 
       - alert: MetadataWrongKeys
         expr: >-
@@ -272,7 +272,7 @@ groups:
           summary: "Node {{ $labels.instance }} has rejected {{ $value | humanize }} requests with invalid keys in ten minutes"
           description: >-
             Someone is guessing keys, or a client has an old key. The log shows the address and access key (S3 or gRPC authentication refused).
-            See docs/guide/monitor.md#failed-authentication
+            See docs/troubleshooting/requests.md#failed-authentication
 
       - alert: MetadataPeerStrangers
         expr: increase(rustfs_metadata_peer_handshakes_failed_total{job="rustfs-metadata"}[10m]) > 20
@@ -282,7 +282,7 @@ groups:
           summary: "{{ $value | humanize }} connections to the peer port of {{ $labels.instance }} have failed to authenticate in ten minutes"
           description: >-
             Someone is trying to break in, or a node has the wrong secret. The log shows the addresses. Only nodes should reach this port.
-            See docs/guide/monitor.md#failed-authentication
+            See docs/troubleshooting/requests.md#failed-authentication
 
       - alert: MetadataQuotaNearlyFull
         expr: >-
@@ -298,7 +298,7 @@ groups:
           summary: "The quota of {{ $labels.scope }} {{ $labels.name }} is at least 90% used"
           description: >-
             Writes fail once it is full. Raise the limit, or delete objects, old versions and unfinished uploads.
-            See docs/reference/quotas.md#a-quota-is-nearly-full
+            See docs/troubleshooting/free-space.md#a-quota-is-nearly-full
 
       - alert: MetadataBackupOverdue
         expr: min by (job) (rustfs_metadata_backup_age_seconds{job="rustfs-metadata"}) > 36 * 3600
@@ -309,7 +309,7 @@ groups:
           summary: There is no good backup from the last 36 hours
           description: >-
             Check the log of the backup job, or schedule one.
-            See docs/reference/backup.md#the-last-good-backup
+            See docs/guide/backup.md#check-the-last-good-backup
 
       - alert: MetadataBackupIncomplete
         expr: rustfs_metadata_backup_incomplete{job="rustfs-metadata"} == 1
@@ -320,7 +320,7 @@ groups:
           summary: "{{ $labels.instance }} has written an incomplete backup"
           description: >-
             It lacks objects that cannot be read, or its claim. The log of the backup job names them.
-            See docs/reference/backup.md#incomplete-backups
+            See docs/troubleshooting/backups.md#incomplete-backups
 
       - alert: MetadataAccountNearLimit
         expr: >-
@@ -333,7 +333,7 @@ groups:
           summary: "Account {{ $labels.account }} has used at least 90% of its {{ $labels.resource }}"
           description: >-
             Its requests for more fail once the limit is reached.
-            See docs/reference/quotas.md#an-account-is-near-a-limit
+            See docs/troubleshooting/free-space.md#an-account-is-near-a-limit
 
       - alert: MetadataClientMemoryShort
         expr: >-
@@ -372,7 +372,7 @@ groups:
           summary: "Lifecycle rules are not keeping up"
           description: >-
             A pass is due but makes no progress, or a bucket has not begun one for two days.
-            See docs/guide/monitor.md#lifecycle-is-stalled
+            See docs/troubleshooting/expiry.md#lifecycle-is-stalled
 
       - alert: MetadataLifecyclePaused
         expr: max by (job) (rustfs_metadata_lifecycle_paused{job="rustfs-metadata"}) == 1
@@ -383,7 +383,7 @@ groups:
           summary: "Lifecycle has been paused for six hours"
           description: >-
             Nothing expires until someone runs `rustfs-admin lifecycle resume`.
-            See docs/reference/lifecycle.md#a-rule-was-a-mistake
+            See docs/troubleshooting/expiry.md#a-rule-was-a-mistake
 
       - alert: MetadataClockInDoubt
         expr: rustfs_metadata_lifecycle_clock_gap_seconds{job="rustfs-metadata"} > 600
@@ -394,7 +394,7 @@ groups:
           summary: "The clock of {{ $labels.instance }} is in doubt"
           description: >-
             Objects expire late and retentions last longer until the clock is fixed or confirmed.
-            See docs/reference/lifecycle.md#a-clock-is-wrong
+            See docs/troubleshooting/expiry.md#a-clock-is-wrong
 
       - alert: MetadataEncryptionKeysUnavailable
         expr: rustfs_metadata_encryption_keys_unavailable{job="rustfs-metadata"} == 1
@@ -405,7 +405,7 @@ groups:
           summary: "Node {{ $labels.instance }} cannot use some encryption keys"
           description: >-
             Requests that need these keys fail. `rustfs-admin encryption status` names the cause.
-            See docs/reference/encryption.md#when-something-goes-wrong
+            See docs/troubleshooting/keys.md#encrypted-objects-cannot-be-read
 
       # A busy queue is never empty, so the age of its oldest entry says more than its length.
       - alert: MetadataReleasedBodiesWaiting
@@ -417,7 +417,7 @@ groups:
           summary: "Released bodies of {{ $labels.bucket }} have waited for more than a day"
           description: >-
             No program has acknowledged them, so the external store may be leaking space.
-            See docs/guide/monitor.md#released-bodies-are-not-acknowledged
+            See docs/troubleshooting/free-space.md#released-bodies-are-not-acknowledged
 
       - alert: MetadataOutsideStoreDown
         expr: rustfs_metadata_outside_up{job="rustfs-metadata"} == 0
@@ -428,7 +428,7 @@ groups:
           summary: "Node {{ $labels.instance }} cannot use the outside store {{ $labels.store }}"
           description: >-
             Requests for its large objects fail. `rustfs-admin store list` names the cause.
-            See docs/reference/outside-store.md#a-store-is-failing
+            See docs/troubleshooting/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideStoreErrors
         expr: >-
@@ -442,7 +442,7 @@ groups:
           summary: "Over 5% of the requests from {{ $labels.instance }} to the outside store {{ $labels.store }} fail"
           description: >-
             Retries do not help. The node's log has the cause.
-            See docs/reference/outside-store.md#a-store-is-failing
+            See docs/troubleshooting/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideStoreSlow
         expr: >-
@@ -455,7 +455,7 @@ groups:
           summary: "The outside store {{ $labels.store }} is slow"
           description: >-
             A tenth of the reads wait more than a second for their first byte.
-            See docs/reference/outside-store.md#a-store-is-failing
+            See docs/troubleshooting/outside-store.md#a-store-is-failing
 
       - alert: MetadataOutsideDataLost
         expr: >-
@@ -467,7 +467,7 @@ groups:
           summary: "The outside store {{ $labels.store }} has missing or damaged segments"
           description: >-
             Some objects or backups cannot be read. `rustfs-admin store scrub` lists them.
-            See docs/reference/outside-store.md#segments-are-missing-or-damaged
+            See docs/troubleshooting/outside-store.md#segments-are-missing-or-damaged
 
       - alert: MetadataOutsideMovesStalled
         expr: >-
@@ -481,7 +481,7 @@ groups:
           summary: "Some bodies are not moving"
           description: >-
             They stay where they are. `rustfs-admin store list` on the leader names the cause.
-            See docs/reference/outside-store.md#a-move-does-not-finish
+            See docs/troubleshooting/outside-store.md#a-move-does-not-finish
 
       - alert: MetadataOutsideCollectionFailing
         expr: >-
@@ -495,7 +495,7 @@ groups:
           summary: "Deleted bodies are not being removed from {{ $labels.store }}"
           description: >-
             `rustfs-admin store list` on the leader names the cause.
-            See docs/reference/outside-store.md#space-is-not-freed
+            See docs/troubleshooting/free-space.md#an-outside-store-frees-no-space
 
       - alert: MetadataOutsideMassDeletion
         expr: max by (job, store) (rustfs_metadata_outside_unconfirmed_deletions{job="rustfs-metadata"}) > 0
@@ -505,7 +505,7 @@ groups:
           summary: "More than half of the outside store {{ $labels.store }} is due for deletion"
           description: >-
             Deletion has stopped. Find out why before you confirm it.
-            See docs/reference/outside-store.md#too-much-would-be-deleted
+            See docs/troubleshooting/free-space.md#too-much-would-be-deleted
 
       - alert: MetadataOutsideLineageConflict
         expr: max by (job, store) (rustfs_metadata_outside_collection_stopped{job="rustfs-metadata"}) == 1
@@ -515,7 +515,7 @@ groups:
           summary: "Another history of this cluster has used the outside store {{ $labels.store }}"
           description: >-
             A data directory was cloned or rolled back, so deletion has stopped.
-            See docs/reference/outside-store.md#a-data-directory-was-cloned-or-rolled-back
+            See docs/troubleshooting/claims.md#a-data-directory-was-cloned-or-rolled-back
 
       - alert: MetadataSiteLag
         expr: >-
@@ -648,7 +648,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has dropped lines of its log, which may include audit lines"
           description: >-
-            The reader of its standard error is stuck or gone, or the disk is full. See docs/guide/monitor.md#the-log
+            The reader of its standard error is stuck or gone, or the disk is full. See docs/reference/monitoring.md#the-log
 
       - alert: MetadataAccessLogIncomplete
         expr: increase(rustfs_metadata_access_log_dropped_lines_total{job="rustfs-metadata"}[1h]) > 0
@@ -669,7 +669,7 @@ groups:
           summary: "The worker {{ $labels.worker }} on node {{ $labels.instance }} is stuck"
           description: >-
             `rustfs-admin worker list` on that node shows its last error.
-            See docs/reference/workers.md#a-worker-is-stuck
+            See docs/troubleshooting/background.md#a-worker-is-stuck
 
       - alert: MetadataTenantsThrottled
         expr: rate(rustfs_metadata_gate_throttled_requests_total{job="rustfs-metadata"}[2m]) > 0
@@ -700,7 +700,7 @@ groups:
           summary: "Node {{ $labels.instance }} belongs to a superseded cluster"
           description: >-
             Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
-            See docs/reference/sites.md#superseded-nodes
+            See docs/troubleshooting/promotion.md#superseded-nodes
 
       - alert: MetadataRivalCluster
         expr: max by (job) (rustfs_metadata_rival_clusters{job="rustfs-metadata"}) > 0
@@ -710,4 +710,4 @@ groups:
           summary: "Two sites run as separate clusters"
           description: >-
             Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
-            See docs/reference/sites.md#if-both-sites-were-promoted
+            See docs/troubleshooting/promotion.md#if-both-sites-were-promoted

@@ -174,7 +174,7 @@ tests:
               summary: Node a belongs to a superseded cluster
               description: >-
                 Another cluster was chosen, and this node no longer serves. Move its clients, and follow the advice in its log.
-                See docs/reference/sites.md#superseded-nodes
+                See docs/troubleshooting/promotion.md#superseded-nodes
       - {eval_time: 8m, alertname: MetadataNodeNotReady}
   - name: a learner that is down does not threaten the quorum, unless it had become a voter
     interval: 1m
@@ -235,4 +235,4 @@ tests:
               summary: Two sites run as separate clusters
               description: >-
                 Both clusters accept writes, and their data is diverging. Keep one, and stop the nodes of the other.
-                See docs/reference/sites.md#if-both-sites-were-promoted
+                See docs/troubleshooting/promotion.md#if-both-sites-were-promoted

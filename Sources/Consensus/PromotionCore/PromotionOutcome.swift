@@ -124,7 +124,7 @@ package enum PromotionRefusal: Error, Hashable, Sendable, CustomStringConvertibl
         case .leaderAnswers(let leader, let node):
             "The cluster still has a leader: node \(leader)\(leader == node ? "" : ", which node \(node) hears"). To move a working cluster, use `site switch`."
         case .leaderReturned(let leader):
-            "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/reference/sites.md."
+            "The old cluster has a leader again: node \(leader). Either stop its nodes and repeat the command, or keep it and run `rustfs-metadata reinstate` on the frozen nodes. See docs/troubleshooting/promotion.md."
         case .rivalServes(let node):
             "Node \(node) serves another cluster that was promoted from the same one. Either stop that cluster and repeat the command, or keep it and rejoin these nodes to it."
         case .abandoned(let founder):

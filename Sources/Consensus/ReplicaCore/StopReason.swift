@@ -37,7 +37,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
             + "`rustfs-metadata reinstate --abandon \(other)`, which stops it (below cluster version 14, stop it yourself). "
             + "If this node's cluster was bootstrapped on reimaged machines, `reinstate` leaves both running and `rejoin` is "
             + "refused: save its writes with `rustfs-metadata snapshot create`, empty its directories and join with a token. "
-            + "See docs/reference/sites.md"
+            + "See docs/troubleshooting/promotion.md"
     }
 
     package var description: String {
@@ -50,7 +50,7 @@ package enum StopReason: Error, Hashable, Sendable, CustomStringConvertible {
         case .diverged(let detail): "it has diverged from the cluster: \(detail)"
         case .frozen:
             "it is frozen for a promotion: repeat `rustfs-admin site promote` to finish it, "
-                + "or stop this node and run `rustfs-metadata reinstate` (docs/reference/sites.md)"
+                + "or stop this node and run `rustfs-metadata reinstate` (docs/troubleshooting/promotion.md)"
         case .reopening: "it is restarting to continue a promotion"
         case .superseded(let id): "its cluster was superseded by cluster \(id). \(Self.advice(supersededBy: id))"
         }

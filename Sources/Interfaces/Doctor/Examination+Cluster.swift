@@ -19,7 +19,7 @@ extension Examination {
         if view.rivalClusters != nil {
             add(
                 .failure, .health, "A rival cluster accepts writes too. Keep one, and stop the nodes of the other.",
-                see: "docs/reference/sites.md#if-both-sites-were-promoted")
+                see: "docs/troubleshooting/promotion.md#if-both-sites-were-promoted")
         }
         if let count = view.bodies.lost, count > 0 {
             add(
@@ -44,11 +44,13 @@ extension Examination {
                 let isAboutContact = ["silent", "behind"].contains(problem.code)
                 add(
                     isAboutContact ? severity : .failure, checks[problem.code] ?? .health, on: node.id, problem.message,
-                    see: "docs/guide/monitor.md#a-member-is-not-healthy")
+                    see: "docs/troubleshooting/nodes.md#a-member-is-not-healthy")
             }
             // Early releases name no problems.
             if node.problems == nil, node.status != "healthy" {
-                add(severity, .health, on: node.id, "Its status is \(node.status). Check its log.", see: "docs/troubleshooting/nodes.md")
+                add(
+                    severity, .health, on: node.id, "Its status is \(node.status). Check its log.",
+                    see: "docs/troubleshooting/nodes.md")
             }
             if let error = node.connectionError, !node.isAlive {
                 add(.note, .health, on: node.id, "There is no connection to \(error)", see: "docs/troubleshooting/nodes.md")
@@ -91,15 +93,19 @@ extension Examination {
                 see: "docs/reference/change-size.md")
         }
         for site in view.sites ?? [] where site.canTakeOver == false {
-            add(.warning, .health, "Site \(site.name) cannot take over. Run `rustfs-admin site status`.", see: "docs/reference/takeover.md")
+            add(
+                .warning, .health, "Site \(site.name) cannot take over. Run `rustfs-admin site status`.",
+                see: "docs/reference/takeover.md")
         }
         if view.autopilot?.planMet == false {
-            add(.warning, .health, "The voters differ from the plan. Run `rustfs-admin autopilot status`.", see: "docs/reference/autopilot.md")
+            add(
+                .warning, .health, "The voters differ from the plan. Run `rustfs-admin autopilot status`.",
+                see: "docs/reference/autopilot.md")
         }
     }
 
     mutating func checkBackup() {
-        let page = "docs/reference/backup.md#schedule-backups"
+        let page = "docs/guide/backup.md#schedule-backups"
         if let backup = view.lastBackup {
             guard backup.isOverdue else { return }
             add(

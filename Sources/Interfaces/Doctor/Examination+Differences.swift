@@ -23,7 +23,9 @@ extension Examination {
     mutating func compareSettings() {
         let page = "docs/reference/doctor.md#settings"
         if let versions = difference(in: { $0.status.programVersion }) {
-            add(.warning, .settings, "The nodes run different releases: \(versions). Finish the upgrade.", see: "docs/guide/upgrade.md")
+            add(
+                .warning, .settings, "The nodes run different releases: \(versions). Finish the upgrade.",
+                see: "docs/guide/upgrade.md")
         }
         for key in Set(reports.flatMap(\.settings.keys)).sorted() where !Self.ownKeys.contains(where: key.hasSuffix) {
             let parts = key.split { $0 == "[" || $0 == "]" }

@@ -10,10 +10,12 @@ extension Examination {
         if let reason = own.reason, !(lacksLeader && own.state == "recovering") {
             add(
                 .failure, .health, on: id, "It is not serving requests: \(reason). Check its log.",
-                see: "docs/reference/cluster.md#health-checks-and-status")
+                see: "docs/reference/monitoring.md#health-checks-and-status")
         }
         if let requests = own.recentRequests, requests.isAlarming {
-            add(.warning, .health, on: id, "\(requests.line) Its log has the causes.", see: "docs/guide/monitor.md#requests-fail")
+            add(
+                .warning, .health, on: id, "\(requests.line) Its log has the causes.",
+                see: "docs/troubleshooting/requests.md#server-errors")
         }
         // Early releases report neither.
         if own.lifecycle == nil, own.programVersion != nil, own.reason == nil {
@@ -25,12 +27,12 @@ extension Examination {
         if own.lifecycle?.paused == true {
             add(
                 .warning, .workers, "Lifecycle is paused, so nothing expires. Run `rustfs-admin lifecycle resume`.",
-                see: "docs/reference/lifecycle.md#a-rule-was-a-mistake")
+                see: "docs/troubleshooting/expiry.md#a-rule-was-a-mistake")
         }
         if own.lifecycle?.clock.inDoubt == true {
             add(
                 .warning, .clocks, on: id, "A clock has jumped, so expiry is held back. Run `rustfs-admin lifecycle status`.",
-                see: "docs/reference/lifecycle.md#a-clock-is-wrong")
+                see: "docs/troubleshooting/expiry.md#a-clock-is-wrong")
         }
     }
 
@@ -66,24 +68,26 @@ extension Examination {
                 add(
                     store.needed ? .failure : .warning, .health, on: id,
                     "It cannot use an outside store (\(problem)). Run `rustfs-admin store check \(store.name)`.",
-                    see: "docs/reference/outside-store.md#a-store-is-failing")
+                    see: "docs/troubleshooting/outside-store.md#a-store-is-failing")
             }
             if let scrub = store.scrub, scrub.missing > 0 || scrub.damaged > 0 {
                 add(
                     .failure, .health, "An outside store has lost data. Run `rustfs-admin store scrub \(store.name)`.",
-                    see: "docs/reference/outside-store.md#segments-are-missing-or-damaged")
+                    see: "docs/troubleshooting/outside-store.md#segments-are-missing-or-damaged")
             }
             if let problem = store.collectorProblem {
                 add(
                     .warning, .space, "Space in the outside store \(store.name) is not freed: \(problem)",
-                    see: "docs/reference/outside-store.md#space-is-not-freed")
+                    see: "docs/troubleshooting/free-space.md#an-outside-store-frees-no-space")
             }
         }
     }
 
     mutating func checkSupplies(_ own: ClusterStatusDocument) {
         let restoreWait = own.node(own.nodeId)?.problems?.first { $0.code == "no_room_to_restore" }
-        if let restoreWait { add(.failure, .space, on: own.nodeId, restoreWait.message, see: "docs/reference/backup.md#room-for-a-restore") }
+        if let restoreWait {
+            add(.failure, .space, on: own.nodeId, restoreWait.message, see: "docs/reference/backup.md#room-for-a-restore")
+        }
         for disk in own.disks ?? [] where disk.state != .ok && restoreWait == nil {
             let isFull = disk.state == .full
             let figures = "\(disk.freeBytes >> 20) MiB free, \(disk.requiredBytes >> 20) MiB required\(disk.inodeRemark)"
@@ -95,7 +99,7 @@ extension Examination {
         if own.quotasNearLimit?.isEmpty == false || own.accountsNearLimit?.isEmpty == false {
             add(
                 .warning, .space, "A bucket or an account is near a limit. `rustfs-admin metadata status` names it.",
-                see: "docs/reference/quotas.md#a-quota-is-nearly-full")
+                see: "docs/troubleshooting/free-space.md#a-quota-is-nearly-full")
         }
         for certificate in own.certificates ?? [] {
             for problem in certificate.problems {
@@ -113,13 +117,13 @@ extension Examination {
             add(
                 worker.state == "stuck" ? .failure : .warning, .workers, on: id,
                 "The worker \(worker.name) is \(worker.state)\(cause). Check the node's log.",
-                see: "docs/reference/workers.md#a-worker-is-stuck")
+                see: "docs/troubleshooting/background.md#a-worker-is-stuck")
         }
         for worker in report.workers where worker.state == "failed" {
             add(
                 .failure, .workers, on: id,
                 "The worker \(worker.name) has failed (\(worker.lastError ?? "see the log")). Fix the cause, and restart the node.",
-                see: "docs/reference/workers.md#a-worker-has-failed")
+                see: "docs/troubleshooting/background.md#a-worker-has-failed")
         }
         let isAhead = report.timeMs > period.upperBound
         let seconds =
@@ -128,15 +132,15 @@ extension Examination {
             add(
                 .warning, .clocks, on: id,
                 "Its clock is \(seconds) s \(isAhead ? "ahead of" : "behind") this machine's. Check the time synchronization of both.",
-                see: "docs/reference/lifecycle.md#a-clock-is-wrong")
+                see: "docs/troubleshooting/expiry.md#a-clock-is-wrong")
         }
         if report.masterKeyMissing {
             add(
                 .failure, .keys, on: id, "It lacks the master key, so it rejects all users. Check encryption.master_key_file.",
-                see: "docs/reference/users.md#users-are-rejected")
+                see: "docs/troubleshooting/keys.md#users-are-rejected")
         }
         for problem in report.keyProblems {
-            add(.failure, .keys, on: id, problem, see: "docs/reference/encryption.md#when-something-goes-wrong")
+            add(.failure, .keys, on: id, problem, see: "docs/troubleshooting/keys.md#encrypted-objects-cannot-be-read")
         }
         for weakness in report.weaknesses {
             add(

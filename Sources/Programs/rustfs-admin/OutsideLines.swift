@@ -60,6 +60,6 @@ extension ScrubDocument {
         guard !findings.isEmpty else { return [line] }
         var table = TextTable([("FINDING", .left), ("OBJECT OR CLAIM", .left), ("SEGMENT", .left)])
         for finding in findings { table.add([finding.kind, finding.object ?? finding.claim ?? "–", finding.key]) }
-        return table.lines + ["", line, "See docs/reference/outside-store.md#segments-are-missing-or-damaged"]
+        return table.lines + ["", line, "See docs/troubleshooting/outside-store.md#segments-are-missing-or-damaged"]
     }
 }

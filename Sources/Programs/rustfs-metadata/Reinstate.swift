@@ -7,7 +7,7 @@ struct Reinstate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Give up a promotion on a stopped node of the old cluster.",
         discussion: """
-            Start the server as before when it is done. See docs/reference/sites.md.
+            Start the server as before when it is done. See docs/troubleshooting/promotion.md.
 
             Exit codes: 0 reinstated, 1 refused or failed, 64 invalid command line.
             """

@@ -8,7 +8,7 @@ struct Rejoin: AsyncParsableCommand {
         abstract: "Make a stopped node of a superseded cluster a learner of the promoted one.",
         discussion: """
             Lists the changes that the promotion lost, sets the old metadata aside, and joins with the same node id. Nothing is \
-            deleted. Start the server as before when it is done. See docs/reference/sites.md.
+            deleted. Start the server as before when it is done. See docs/troubleshooting/promotion.md.
 
             Exit codes: 0 rejoined, 1 refused or failed, 64 invalid command line, 78 invalid configuration.
             """

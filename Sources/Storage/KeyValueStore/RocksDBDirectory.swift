@@ -87,7 +87,8 @@ enum RocksDBDirectory {
         else { return }
         throw KeyValueStoreError(
             .corruption,
-            "the newest \(path)/*.log is missing, so acknowledged writes may be lost. See docs/troubleshooting/damaged-store.md")
+            "the newest \(path)/*.log is missing, so acknowledged writes may be lost. See docs/troubleshooting/damaged-store.md"
+        )
     }
 
     /// Where the damage is that a message of RocksDB reports without naming a file.

@@ -62,7 +62,7 @@ package enum FoundingObstacle: Hashable, Sendable, CustomStringConvertible {
                 "there is data on this node and on \(list(nodes)), but a cluster can bootstrap from only one node's data. Keep it on one node; stop the others, empty their directories and restart them, and they will copy it"
         case .clusterExists(let nodes):
             return
-                "this node has its own data, but a cluster already exists on \(list(nodes)). To join it, empty this node's directories and see docs/reference/backup.md; to restore a backup into it, use `rustfs-admin metadata snapshot restore`"
+                "this node has its own data, but a cluster already exists on \(list(nodes)). To join it, empty this node's directories and see docs/troubleshooting/backups.md; to restore a backup into it, use `rustfs-admin metadata snapshot restore`"
         }
     }
 }

@@ -4,7 +4,7 @@ package import Raft
 /// What the nodes of a promoted cluster still have to do.
 extension LocalNode {
     package static let tentativeReason =
-        "the promotion is waiting for a second survivor to catch up (docs/reference/sites.md)"
+        "the promotion is waiting for a second survivor to catch up (docs/troubleshooting/promotion.md)"
 
     /// None of the other survivors votes yet, so they may still go on without the founder. Such a cluster only hands out its state:
     /// it takes no writes or commands, confirms no reads, and supersedes nobody.

@@ -20,7 +20,7 @@ extension RaftNode {
     private static let encounterCountMax = 8
 
     var clusterExistsReason: String {
-        "this node is waiting to be added to a cluster that already exists. If its disk was lost, empty its directories and join with a token instead of a list of nodes. If that cluster is gone for good, delete \(RaftNodeConfiguration.clusterMarkName) from data_dir and restart (docs/reference/sites.md#rebuild-a-site)"
+        "this node is waiting to be added to a cluster that already exists. If its disk was lost, empty its directories and join with a token instead of a list of nodes. If that cluster is gone for good, delete \(RaftNodeConfiguration.clusterMarkName) from data_dir and restart (docs/troubleshooting/promotion.md#rebuild-a-site)"
     }
 
     /// The unrelated clusters that were met lately.
@@ -44,7 +44,7 @@ extension RaftNode {
             }
             guard isNews else { return }
             logger.critical(
-                "Two unrelated clusters claim the same node, and both may accept writes: keep the one with your data, and rebuild the nodes of the other (docs/reference/sites.md#rebuild-a-site)",
+                "Two unrelated clusters claim the same node, and both may accept writes: keep the one with your data, and rebuild the nodes of the other (docs/troubleshooting/promotion.md#rebuild-a-site)",
                 metadata: ["cluster": "\(cluster)", "node": "\(peer)"])
         }
     }

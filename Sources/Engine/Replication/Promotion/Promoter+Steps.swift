@@ -262,7 +262,7 @@ extension Promoter {
             of: outside, at: succession.fork.index.rawValue, committed: succession.committed.rawValue, for: succession.lineage)
         guard let obstacle = await claim.take(engine.outside.settings, node.logger) else { return }
         throw RaftNodeError.promotion(
-            "the bodies in outside stores cannot be claimed (\(obstacle)). Add --without-claim only if the other nodes, which could delete them, are stopped for good (docs/troubleshooting/lost-bodies.md)"
+            "the bodies in outside stores cannot be claimed (\(obstacle)). Add --without-claim only if the other nodes, which could delete them, are stopped for good (docs/troubleshooting/claims.md)"
         )
     }
 }

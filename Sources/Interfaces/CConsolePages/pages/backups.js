@@ -24,6 +24,6 @@ export function backupLine({last_backup: last, lifecycle}) {
 /** @param {Backup | undefined} last */
 export function* backupProblems(last) {
   if (last && last.age_seconds > ageSecondsMax) {
-    yield note("warning", `The last good backup is ${age(last)} old`, h("p", "Check the log of the backup job."), h("small", "See docs/reference/backup.md"));
+    yield note("warning", `The last good backup is ${age(last)} old`, h("p", "Check the log of the backup job."), h("small", "See docs/guide/backup.md"));
   }
 }

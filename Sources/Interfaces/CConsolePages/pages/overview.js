@@ -64,7 +64,7 @@ function* problems({node: {cluster: status, single, disks = [], not_ready}, rese
     yield note("bad", "This node is not serving requests", h("p", `Reason: ${not_ready}.`), readLog());
   }
   if (master_key_missing) {
-    yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("docs/reference/users.md"));
+    yield note("bad", "This node rejects all users", h("p", "It lacks the master key that encrypts their secret keys. Add that key to encryption.master_key_file and restart the node."), guide("docs/troubleshooting/keys.md"));
   }
   if (status?.leader_id && status.nodes.some(node => node.role !== "learner" && toneOf(node.status) === "bad") && spareCount(status.nodes) === 0) {
     yield note("warning", "The cluster is working, but will stop if one more node fails");
@@ -78,7 +78,7 @@ function* problems({node: {cluster: status, single, disks = [], not_ready}, rese
     const noted = ["silent", "other_disk", "disk_full", node.status === "lagging" && "behind", !status.leader_id && "no_leader", node.id === status.node_id && master_key_missing && "master_key_missing"];
     const others = (node.problems ?? []).filter(problem => !noted.includes(problem.code));
     if (others.length) {
-      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("docs/guide/monitor.md"));
+      yield note("bad", `Node ${node.id} is not healthy`, others.map(problem => h("p", problem.message)), connection, guide("docs/troubleshooting/nodes.md"));
     }
     if (codes.includes("silent") && node.role === "learner") {
       yield note("warning", `Node ${node.id} is not responding`, h("p", `It is a ${roleOf(node)}, so the quorum does not depend on it.`), connection);
@@ -96,7 +96,7 @@ function* problems({node: {cluster: status, single, disks = [], not_ready}, rese
     yield note("bad", `${counted(status.bodies.lost, "large body was", "large bodies were")} lost in a promotion`, h("p", "Their objects cannot be read until a node of the old site rejoins."), code("rustfs-admin site lost"), guide("docs/troubleshooting/lost-bodies.md"));
   }
   if (status?.rival_clusters) {
-    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("docs/reference/sites.md"));
+    yield note("bad", "Two sites run as separate clusters", h("p", `Cluster ${status.rival_clusters.join(", ")} accepts writes too. Keep one, and stop the nodes of the other.`), guide("docs/troubleshooting/promotion.md"));
   }
   if (single?.store.damage) {
     yield note("bad", "This node's store is damaged", h("p", `Finding: ${single.store.damage}. There is no other copy, so restore a backup.`), guide("docs/troubleshooting/damaged-store.md"));

@@ -13,7 +13,7 @@ import {button, bytes, card, counted, every, facts, failure, field, form, h, lat
 /** @typedef {{pending: number, pending_bytes: number, buckets: string[], problem?: string}} Moves */
 /** @typedef {{default_place: string, in_charge: boolean, stores: Store[], cache: Record<string, number>, moves: Moves}} Outside */
 
-const guide = () => h("small", "See docs/reference/outside-store.md");
+const guide = () => h("small", "See docs/troubleshooting/outside-store.md");
 
 /** @param {string} place */
 const placeInWords = place => (place === "local" ? "The nodes' disks" : place);
@@ -87,7 +87,7 @@ export async function stores(_, signal) {
   /** @type {Outside} */
   const outside = await api("GET", "stores");
   if (!outside.stores.length) {
-    return [head("Outside stores"), h("div.card", h("p", "No outside store is configured, so every node keeps all large objects."), guide())];
+    return [head("Outside stores"), h("div.card", h("p", "No outside store is configured, so every node keeps all large objects."), h("small", "See docs/reference/outside-store.md"))];
   }
   const shown = h("div.stack", figures(outside));
   every(2000, signal, async () => update(shown, await api("GET", "stores").then(figures, failure)));

@@ -30,7 +30,9 @@ struct Status: AdminCommand {
             lines += ["", "The disk of mx_path fails or hangs. See docs/troubleshooting/lose-a-disk.md"]
         }
         if bodies.missing > 0 || status.store?.damage != nil {
-            lines += ["", "Run `rustfs-admin metadata verify --deep`, and see docs/troubleshooting/damaged-store.md#a-single-node"]
+            lines += [
+                "", "Run `rustfs-admin metadata verify --deep`, and see docs/troubleshooting/damaged-store.md#a-single-node",
+            ]
         }
         return lines
     }

@@ -34,7 +34,8 @@ struct Verify: AdminCommand {
             switch document.verdict {
             case .equal: deep ? "all records and bodies are intact" : "no damage is known; use --deep to read everything"
             case .incomplete: "the check did not finish; raise --timeout, or see the node's log"
-            case .different: "DATA IS DAMAGED, and there is no other copy. See docs/troubleshooting/damaged-store.md#a-single-node"
+            case .different:
+                "DATA IS DAMAGED, and there is no other copy. See docs/troubleshooting/damaged-store.md#a-single-node"
             }
         var table = TextTable([("DIGEST", .left), ("RECORDS", .left), ("BODIES", .left)])
         for node in document.nodes {

@@ -256,7 +256,7 @@ package struct CollectionRound: Sendable {
                     // Nobody asked for such a claim, so the operator may not know of it.
                     if next.report.waiting == nil, let claim = ranges.first(where: { $0.holds(record) }) {
                         next.report.waiting =
-                            "the claim \(claim.name) holds copies for a removed member or an abandoned cluster (docs/troubleshooting/lost-bodies.md)"
+                            "the claim \(claim.name) holds copies for a removed member or an abandoned cluster (docs/troubleshooting/free-space.md)"
                     }
                 } else {
                     due.append(record)
