@@ -69,9 +69,44 @@ struct DocumentTests {
         }
     }
 
-    @Test("The glossary's terms are sorted, each once")
-    func glossary() throws {
-        let terms = try Repository.lines("GLOSSARY.md").filter { $0.hasPrefix("**") }.map { line in
+    @Test("The guide has at most 10,000 words")
+    func guideLength() throws {
+        let pages = try Repository.files(in: ["docs/guide"], extensions: ["md"]).map(Repository.text)
+        let wordCount = pages.map { $0.split(whereSeparator: \.isWhitespace).count }.reduce(0, +)
+        #expect((1...10_000).contains(wordCount))
+    }
+
+    @Test("Users' pages do not link into docs/internals")
+    func internals() throws {
+        let manual = Repository.files(in: ["docs/guide", "docs/reference", "docs/troubleshooting"], extensions: ["md"])
+        #expect(manual.count > 20)
+        for file in manual + ["README.md", "CHANGELOG.md", "SECURITY.md"] {
+            for (target, line) in try links(file) {
+                #expect(!target.split(separator: "/").contains("internals"), "\(file):\(line): \(target)")
+            }
+        }
+    }
+
+    @Test("Every page that a message, an alert or a comment names exists, with its heading")
+    func namedPages() throws {
+        let extensions: Set = ["swift", "h", "js", "proto", "yaml", "json", "service", "timer"]
+        var count = 0
+        for file in Repository.files(in: ["Sources", "Protos", "ops", "docs"], extensions: extensions) {
+            for line in try Repository.lines(file) where line.has("docs/") {
+                for match in line.matches(of: /(docs\/[\w\/-]+\.md)(?:#([\w-]+))?/) {
+                    let headings = try? Repository.lines(String(match.1)).filter { $0.hasPrefix("#") }.map(slug)
+                    let exists = match.2.map { headings?.contains(String($0)) == true } ?? (headings != nil)
+                    #expect(exists, "\(file): \(match.0)")
+                    count += 1
+                }
+            }
+        }
+        #expect(count > 100)
+    }
+
+    @Test("A glossary's terms are sorted, each once", arguments: ["GLOSSARY.md", "docs/reference/glossary.md"])
+    func glossary(file: String) throws {
+        let terms = try Repository.lines(file).filter { $0.hasPrefix("**") }.map { line in
             String(line.dropFirst(2).prefix { $0 != "*" }).lowercased()
         }
         #expect(terms.count > 20)
