@@ -439,7 +439,7 @@ for target in package.targets {
     if target.name == "SimulationKitTests" { target.exclude = ["Tables", "Transcripts"] }
 }
 
-// Only CRocksDBExtensions reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/operations/build.md).
+// Only CRocksDBExtensions reads RocksDB's headers, so a change of the prefix recompiles that target and relinks (docs/reference/build.md).
 for target in package.targets where target.name == "CRocksDBExtensions" {
     let prefix = Context.environment["RUSTFS_ROCKSDB_PREFIX"] ?? ""
     let root = prefix.isEmpty ? "/usr" : prefix

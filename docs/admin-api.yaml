@@ -9,11 +9,11 @@ info:
     operations to the leader.
 
     Paths with an empty `security` list are open to every client that can reach the address. To keep web pages in a browser from
-    reading them, a request without TLS must have a `Host` that an outsider cannot own (see operations/admin.md). Otherwise the
+    reading them, a request without TLS must have a `Host` that an outsider cannot own (see docs/reference/admin.md). Otherwise the
     response is 421 with the code `UnknownHost`.
 
     `/metrics` and `/metadata/status` name buckets, accounts and stores only to administrators and to the holder of
-    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see operations/monitor.md).
+    `admin.metrics_token` (`Authorization: Bearer …`). Others see aliases (see docs/reference/monitoring.md).
 
     `POST /join` requires a join token, and accepts no other credentials.
     All other operations require the token from `admin.token` or `admin.token_file` (`Authorization: Bearer …`) or, if
@@ -990,7 +990,7 @@ components:
       properties:
         id: { type: integer }
         account: { type: string, description: "The display name, or the canonical id if no name identifies the account." }
-        holder: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
+        holder: { type: string, description: "Who made the change. docs/reference/watch.md lists the forms." }
         user: { type: string, description: "Whom it counts against: ACCOUNT/user/ID, ACCOUNT/role/ID, or * for a root user's federated users." }
         ttl_ms: { type: integer }
         remaining_ms: { type: integer }
@@ -1550,7 +1550,7 @@ components:
                     key: { type: string }
                     value: { type: string }
               revision: { type: integer, description: Absent for changes to buckets and for changes from before cluster version 11. }
-              actor: { type: string, description: "Who made the change. docs/operations/watch.md lists the forms." }
+              actor: { type: string, description: "Who made the change. docs/reference/watch.md lists the forms." }
         position: { type: string, description: All changes up to this position have been reported. }
     Lag:
       type: object
@@ -1666,7 +1666,7 @@ components:
             type: object
             required: [name, setting, state, expires, expires_in_seconds, serial]
             properties:
-              name: { type: string, description: "Such as `s3` or `store_ca/NAME`. operations/certificates.md lists them all." }
+              name: { type: string, description: "Such as `s3` or `store_ca/NAME`. docs/reference/certificates.md lists them all." }
               setting: { type: string, description: The configuration key of its file. }
               state: { type: string, enum: [valid, expiring, expired] }
               expires: { type: string, description: An RFC 3339 time. }
@@ -1676,7 +1676,7 @@ components:
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         autopilot: { $ref: "#/components/schemas/Autopilot" }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
+        rival_clusters: { type: array, items: { type: string }, description: "Unrelated clusters that accept writes and claim the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
         single_node: { type: boolean, description: "Present only on a single node. It has id 1 and no `nodes`, and `bodies.missing` counts its damaged or missing bodies." }
@@ -1727,7 +1727,7 @@ components:
               can_take_over: { type: boolean, description: It lacks nothing that the voters have. Absent for readers. }
               lacks:
                 type: array
-                description: What it would need to serve everything as a voter. docs/operations/takeover.md lists the codes.
+                description: What it would need to serve everything as a voter. docs/reference/takeover.md lists the codes.
                 items:
                   type: object
                   required: [code, message]
@@ -1740,7 +1740,7 @@ components:
               fitness: { type: string, enum: [short_of_space, without_bodies, full, stalled], description: Absent while its disks are sound. }
               problems:
                 type: array
-                description: Why the member is not healthy. docs/operations/monitor.md lists the codes.
+                description: Why the member is not healthy. docs/reference/monitoring.md lists the codes.
                 items:
                   type: object
                   required: [code, message]
@@ -1907,7 +1907,7 @@ components:
         reason: { type: string, description: "Why this node is not ready." }
         sites: { type: array, items: { $ref: "#/components/schemas/Site" } }
         outgoing_voters: { type: array, items: { $ref: "#/components/schemas/NodeID" }, description: "The voters that lose their vote when the current change of voters ends." }
-        rival_clusters: { type: array, items: { type: string }, description: "Other clusters that accept writes and that no epoch stops: promoted below version 14, or unrelated but claiming the same node." }
+        rival_clusters: { type: array, items: { type: string }, description: "Unrelated clusters that accept writes and claim the same node." }
         epoch: { type: string, description: "The epoch of the operator's last decision for this cluster, if any. It begins with a time in milliseconds since 1970." }
         superseding_epoch: { type: string, description: "On a superseded node, the highest epoch that it knows to have served." }
     Switch:
