@@ -1,3 +1,4 @@
+import MetadataState
 package import Raft
 
 /// What one node asks another outside the log and outside a promotion. See "Calls" in docs/formats/peer-frames.md.
