@@ -37,16 +37,9 @@ final class AccessEditor<Engine: ObjectEngine>: Sendable {
         // Also for joining and leaving the queue, even if nothing is left to change by then.
         let priority = edit.priority
         // Changes of one node that share a version would only refuse each other.
-<<<<<<< HEAD
         let worker = workers[owner.name]
-        await worker.turn.lock(isUrgent: isUrgent)
-        defer { worker.turn.unlock() }
-=======
-        let scope: AccessOwner = engine.canStore(.accessScopes) ? owner : .cluster
-        let worker = workers[scope.name]
         await worker.lock.lock(isUrgent: isUrgent)
         defer { worker.lock.unlock() }
->>>>>>> w-fair
         var lostTime = Duration.zero
         for attempt in 0..<Self.attemptCountMax {
             let hasLost = (attempt > 1 || lostTime > .seconds(1)) && owner != .cluster
