@@ -74,7 +74,11 @@ package final class BucketCopy: Sendable {
 
     /// Declares that a bucket needs its read-through source no more, so that nodes without that source serve it.
     package static func endReadThrough(of bucket: String, at target: S3Client) async throws {
-        try await target.send(.init(method: .PUT, bucket: bucket, query: ["endReadThrough": ""]))
+        do {
+            try await target.send(.init(method: .PUT, bucket: bucket, query: ["endReadThrough": ""]))
+        } catch let error as MigrationError where error.status == 501 {
+            // A node of release 1.0.0, whose cluster marks no bucket.
+        }
     }
 
     private func copy(_ bucket: String, existing: [String], _ journal: CopyJournal) async throws {

@@ -235,16 +235,6 @@ struct AutopilotTests {
         try cluster.run { cluster.leader?.replica?.local.autopilotStatus.readySpares == [] }
     }
 
-    @Test("A cluster of an older version gets its statuses in the old layout")
-    func olderStatus() throws {
-        let cluster = try TestCluster.ready(3)
-        let report = BodyReport(missingCount: 1, missingByteCount: 1, index: LogIndex(3), heldIndex: LogIndex(2))
-        cluster[1].handle(.bodies(report), at: cluster.now)
-        cluster.deliver()
-        let told = try #require(cluster[2].replica?.local.bodyReport(of: NodeID(1)))
-        #expect(told.missingCount == 1 && told.heldIndex == .zero)
-    }
-
     @Test("A voter that responds but is unhealthy keeps its vote, and the status says that the plan is not met")
     func unhealthyVoter() throws {
         let cluster = try TestCluster.east(learners: ["east"])

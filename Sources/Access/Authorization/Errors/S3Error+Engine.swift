@@ -139,6 +139,11 @@ extension S3Error {
             self.init(
                 "ServiceUnavailable", .serviceUnavailable,
                 "This node's cluster was superseded and no longer serves requests. Please use the site that has taken over.")
+        case .unavailable where error == .olderMembers:
+            self.init(
+                "ServiceUnavailable", .serviceUnavailable,
+                "A cluster node runs an older release, or is starting. Please try again once all nodes are upgraded.",
+                headers: [Detail("Retry-After", "1")])
         case .unavailable:
             self.init(
                 "ServiceUnavailable", .serviceUnavailable, "Service is unable to handle request. Please try again.",

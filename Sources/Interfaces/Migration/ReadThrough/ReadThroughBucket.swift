@@ -35,7 +35,10 @@ struct ReadThroughBucket<Engine: CoordinatedEngine>: Sendable {
         } catch {
             guard error.code == .noSuchBucket else { throw error }
         }
-        try await markUnfinished()
+        do throws(EngineError) { try await markUnfinished() } catch {
+            // The worker makes up for it once all members are upgraded.
+            guard error == .olderMembers else { throw error }
+        }
         var creation = CreateBucket(name: notes.name, owner: info.owner, location: info.location)
         creation.cause = ChangeCause.readThrough
         do { try await engine.write(creation) } catch {

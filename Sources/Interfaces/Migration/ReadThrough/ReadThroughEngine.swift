@@ -98,8 +98,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
                 do {
                     try await open(BucketReference(name: name, changedBy: .readThrough))?.markIfUnfinished()
                     pending.removeAll { $0 == name }
-                } catch let error as EngineError where error.code == .noSuchBucket {
-                    // `bootstrap` may still create it.
+                } catch let error as EngineError where error.code == .noSuchBucket || error == .olderMembers {
+                    // `bootstrap` may still create it, and an upgrade may still end.
                     continue
                 } catch { failure = error }
             }

@@ -139,7 +139,9 @@ extension S3Operations {
     // MARK: Read-through
 
     func endReadThrough(_ request: S3Request) async throws(S3Error) -> HTTPResponse {
-        try await store(.readThrough, [], request, status: .ok)
+        // Release 1.0.0 does not know this kind of document, so its cluster could not remove it either.
+        if try await stored(.readThrough, request).isEmpty { return HTTPResponse(status: .ok, headers: [:]) }
+        return try await store(.readThrough, [], request, status: .ok)
     }
 
     // MARK: Documents

@@ -46,7 +46,7 @@ struct SiteCommands: ParsableCommand {
     static func notes(_ all: SiteListDocument) -> [String] {
         let outgoing = (all.outgoingVoters ?? []).map { "Node \($0) votes only until the current change of voters ends." }
         let rivals = (all.rivalClusters ?? []).map {
-            "Warning: cluster \($0) has the same origin as this one or claims one of its nodes, and accepts writes too. See docs/troubleshooting/promotion.md."
+            "Warning: cluster \($0) claims one of its nodes, and accepts writes too. See docs/troubleshooting/promotion.md."
         }
         let epochs = [all.epoch.map { "Epoch: \($0)" }, all.supersedingEpoch.map { "Superseded by epoch: \($0)" }]
         return epochs.compactMap { $0 } + outgoing + rivals
