@@ -366,11 +366,16 @@ def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, 
 
 def test_a_bucket_is_read_through_and_migrated_during_an_upgrade(source, own_cluster):
     fill(source, "midway", [("old", b"old")])
-    cluster = own_cluster(count=1, extra=section(source, "midway") + "bootstrap:\n  buckets: [{name: midway}]\n")
-    cluster.nodes[0].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
+    cluster = own_cluster(count=1)
+    node = cluster.nodes[0]
+    node.environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
     server = types.SimpleNamespace(s3_url=f"http://127.0.0.1:{cluster.start().nodes[0].s3_port}")
+    make_client(server).create_bucket(Bucket="midway")
+    assert node.stop() == 0
+    cluster.extra = section(source, "midway")
+    cluster.write_configuration(node)
+    assert cluster.start().nodes[0].status()["version"] == 14
     s3 = make_client(server)
-    wait_for(lambda: s3.list_buckets()["Buckets"])
     s3.put_object(Bucket="midway", Key="new", Body=b"new")
     assert read(s3, "midway", "old") == b"old"
     assert not migrate(source, server, "midway").get("failures")
