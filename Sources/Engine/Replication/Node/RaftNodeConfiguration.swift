@@ -93,7 +93,7 @@ package enum RaftNodeError: Error, Sendable, CustomStringConvertible {
         case .log(let error): "the Raft log cannot be opened: \(error)"
         case .start(let error):
             if case .unknownVersion = error {
-                "\(error): start a newer build"
+                "\(error): start a newer build, or raise cluster_version_max if it is set"
             } else {
                 "the log and the state do not match: \(error)"
             }
