@@ -150,6 +150,11 @@ def test_an_upgrade_with_a_rollback_loses_nothing_and_the_earlier_backup_restore
     (old_version,) = versions(cluster)
 
     admin(first, "metadata", "snapshot", "create", "--with-data", "--path", str(backup))
+    if first.status()["program_version"].startswith("1.0."):
+        with monkeypatch.context() as patch:
+            patch.setattr(support.admin, "ADMIN_BINARY", BINARY.with_name("rustfs-admin"))
+            refused = support.admin.rustfs_admin("metadata", "snapshot", "restore", "--path", backup, "--yes", node=first)
+        assert refused.code == 1 and "give revoked keys and rights back" in refused.err, refused
     for node in cluster.nodes:
         checked = backups.run("--config", node.configuration_path, "--check-config")
         assert checked.returncode == 0, checked.stderr

@@ -40,7 +40,7 @@ struct RestoreSnapshot: AdminCommand {
         let node = client.firstNode
         if let from { try await upload(from, to: node) }
         guard let path else { return }
-        try confirm(path)
+        try await confirm(path, on: node)
         var request = RestoreRequest(path: path)
         request.base = base
         if skipLost { request.skipLost = true }
@@ -58,16 +58,21 @@ struct RestoreSnapshot: AdminCommand {
             upload = SnapshotUpload(file: pair.file, base: pair.base)
         } catch { throw AdminFailure(ofTransfer: error) }
         meter.clear()
-        try confirm(upload.file.name)
+        try await confirm(upload.file.name, on: node)
         let begun = try await upload.send(to: node, skipsLost: skipLost, seconds: seconds(otherwise: 600))
         let restore = upload.renaming(try await outcome(of: begun.path, on: node).0)
         try show(restore, AdminJSON.encode(restore))
     }
 
-    private func confirm(_ name: String) throws(AdminFailure) {
+    private func confirm(_ name: String, on node: AdminClient) async throws(AdminFailure) {
         try Console.confirm(
             "Replace all buckets, objects, users and keys of the cluster with those in \(name)? Everything written since the snapshot will be lost. Access that was revoked since then stays revoked.",
             isGiven: yes)
+        // The node that takes the restore decides what stays revoked.
+        guard try await node.status(seconds: 60).document.programVersion?.hasPrefix("1.0.") == true else { return }
+        let message =
+            "The node runs release 1.0.0, whose restores give revoked keys and rights back. Upgrade it, or name an upgraded node with --endpoint."
+        throw .answered(status: 409, AdminErrorDocument(code: "NotUpgraded", message: message))
     }
 
     private func outcome(of path: String, on node: AdminClient) async throws(AdminFailure) -> (RestoreDocument, [UInt8]) {
