@@ -1,1 +1,0 @@
-../../../Sources/Storage/MetadataState/StoredFeature.swift

@@ -1,1 +1,0 @@
-../../../Sources/Engine/Engines/Outside/SuccessionNotice.swift
