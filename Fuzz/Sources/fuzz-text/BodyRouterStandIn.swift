@@ -16,7 +16,7 @@ extension OutsideStore {
     }
 }
 
-/// Stands in for the router that reads notices, and for its settings, its state and its only store.
+/// Stands in for the router that reads mandates, and for its settings, its state and its only store.
 package struct BodyRouter: OutsideStore {
     let keys: [String]
 

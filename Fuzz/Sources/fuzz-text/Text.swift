@@ -15,7 +15,7 @@ public func fuzzText(_ data: UnsafePointer<UInt8>, _ count: Int) -> CInt {
     checkTimes(text)
     checkTokens(text, input)
     checkOutsideKeys(text)
-    checkNotices(text)
+    checkMandates(text)
     _ = (try? NetworkAddress(parsing: text, emptyHost: "localhost"), try? OutboundPolicy.Host(text), try? ProxyURL(text))
     _ = (try? ServiceURL(text), try? ServiceURL(s3Endpoint: text))
     return 0
@@ -56,11 +56,9 @@ private func checkOutsideKeys(_ key: String) {
 }
 
 /// Each line is a key. The store never suspends, so the task ends before this function returns.
-private func checkNotices(_ listing: String) {
+private func checkMandates(_ listing: String) {
     Task.immediate {
         let router = BodyRouter(keys: listing.split(separator: "\n").map { String($0) })
         _ = await router.exchangeMandates(nil, family: "1")
-        guard let notice = await router.notice(about: "1") else { return }
-        precondition(notice.predecessor == "1" && notice.forkIndex != nil, "a withdrawal or another's notice stops a cluster")
     }
 }

@@ -1,0 +1,1 @@
+../../../Sources/Engine/Engines/Outside/BodyRouter+Mandates.swift
