@@ -19,6 +19,30 @@ struct NamedCaseTests {
         #expect(lab[1].role == .leader)
     }
 
+    @Test("Entries that are replaced before they are durable are never acknowledged", arguments: [false, true])
+    func replacedBeforeSync(isOneTurn: Bool) throws {
+        var lab = try Lab(voters: 3)
+        try lab.elect(1)
+        for _ in 0..<2 { try lab.act(1) { _ = try $0.propose([1]) } }
+        let old = lab.messages.filter { $0.to == NodeID(3) }
+        lab.messages = []
+        // Node 3 votes and writes as a copy, so that the real one gets both leaders' entries before a sync.
+        var rival = lab
+        rival.act(2) { $0.campaign() }
+        for node in [3, 2] {
+            rival.write(2)
+            try rival.deliver { $0.to.rawValue == node }
+            rival.write(node)
+        }
+        let appends = old + rival.messages.filter { $0.to == NodeID(3) }
+        for turn in isOneTurn ? [appends] : appends.map({ [$0] }) {
+            try lab.act(3) { core in for message in turn { try core.step(message) } }
+        }
+        lab.write(3)
+        try #require(lab[3].leader == NodeID(2) && !old.isEmpty)
+        #expect(lab.messages.map(\.to) == [NodeID(2)])
+    }
+
     @Test("Entries that cannot be applied any more are not sent, though the log has them: a follower gets a snapshot")
     func retiredEntries() throws {
         var lab = try Lab(voters: 3)

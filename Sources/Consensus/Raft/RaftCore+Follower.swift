@@ -47,7 +47,17 @@ extension RaftCore {
 
     private mutating func replace(from index: LogIndex) {
         log.truncate(from: index)
-        writes.replaced(from: index)
+        forgetWrites(from: index)
+    }
+
+    /// One sync can cover both these entries and what replaces them, so an acknowledgement that waits for it would be untrue by then.
+    private mutating func forgetWrites(from index: LogIndex) {
+        let isOutdated = { [term] (message: Message) -> Bool in
+            guard case .appendResponse(let response) = message.body else { return false }
+            return message.term < term && response.rejection == nil && response.index >= index
+        }
+        responses.removeAll(where: isOutdated)
+        writes.replaced(from: index, dropping: isOutdated)
     }
 
     mutating func receiveHeartbeat(_ heartbeat: Heartbeat, from node: NodeID) {
@@ -70,7 +80,7 @@ extension RaftCore {
             return
         }
         log.restart(at: mark)
-        writes.replaced(from: .zero.next)
+        forgetWrites(from: .zero.next)
         var append = ready.append ?? LogAppend(token: 0, snapshot: nil, hardState: nil, entries: [])
         append.snapshot = mark
         ready.append = append

@@ -39,8 +39,11 @@ struct PendingWrites: Sendable {
         return taken
     }
 
-    mutating func replaced(from index: LogIndex) {
-        for position in writes.indices { writes[position].durable = min(writes[position].durable, index.previous) }
+    mutating func replaced(from index: LogIndex, dropping isOutdated: (Message) -> Bool) {
+        for position in writes.indices {
+            writes[position].durable = min(writes[position].durable, index.previous)
+            writes[position].responses.removeAll(where: isOutdated)
+        }
     }
 
     mutating func take(upTo token: UInt64) -> [Write] {

@@ -31,10 +31,32 @@ struct DistanceTests {
         return nil
     }
 
-    @Test("A campaign waits for its votes if the round trip is known, and backs off until it does otherwise")
+    @Test("A campaign waits for its votes, whether or not the round trip is known")
     func campaigns() throws {
         #expect(try failover(roundTripTicks: 8) == 1)
         #expect(try failover(roundTripTicks: nil) != nil)
+    }
+
+    @Test("After repeated split votes, a candidate waits ever longer")
+    func backOff() throws {
+        var lab = try Lab(voters: 3) { settings in
+            (settings.fastCampaignTicks, settings.fastRetryTicks, settings.electionTicks) = (0...0, 5...5, 1000)
+        }
+        try lab.elect(1)
+        lab.act(2) { $0.connectionLost(to: NodeID(1)) }
+        var waits: [Int] = []
+        for _ in 0..<6 {
+            let (term, refusal) = (lab[2].term, VoteResponse(isPreVote: false, isGranted: false))
+            lab.write(2)
+            try lab.act(2) { try $0.step(Message(from: NodeID(3), to: NodeID(2), term: term, .voteResponse(refusal))) }
+            var ticks = 0
+            while lab[2].term == term, ticks < 100 {
+                lab.act(2) { $0.tick() }
+                ticks += 1
+            }
+            waits.append(ticks)
+        }
+        #expect(waits == [5, 5, 10, 20, 40, 40])
     }
 
     @Test("A node that nobody answers keeps asking at the same pace")
