@@ -8,7 +8,7 @@ package protocol ClusterAdministration: Sendable {
     func clusterStatus() async -> ClusterStatusDocument
     /// Has the leader carry it out. Returns at the latest when the time is over.
     func perform(_ command: OperatorCommand, timeoutMilliseconds: UInt64) async -> CommandOutcome
-    /// Has all members check their stores at or after the entry. - Returns: nil: the cluster's version is too old for that.
+    /// Has all members check their stores at or after the entry.
     func checkStores(at index: LogIndex, timeoutMilliseconds: UInt64) async -> [NodeID: StoreVerdict]
     /// As this node has applied it.
     func topology() async -> Topology

@@ -12,7 +12,7 @@ struct RivalTests {
     ) throws {
         let segments = copies.flatMap { [$0.key(segment: 0), $0.key(segment: 1)] }
         var left: Int { segments.count(where: cluster.bucket.keys.contains) }
-        collector.limit = .lifted
+        collector.limit = DeletionLimit(floor: BodyCount(count: .max, bytes: .max))
         var round = collector.round()
         while left == segments.count { try #require(try collector.advance(&round, by: 1) == nil) }
         let before = left

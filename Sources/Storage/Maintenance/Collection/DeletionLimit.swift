@@ -2,8 +2,6 @@ package import MetadataState
 
 /// A round deletes more than half of what the cluster has in a store only if an operator has confirmed it.
 package struct DeletionLimit: Sendable {
-    package static let lifted = DeletionLimit(floor: BodyCount(count: .max, bytes: .max))
-
     /// Less is always plausible, or a store that is nearly empty would need attention all the time.
     private let floor: BodyCount
 
