@@ -8,7 +8,7 @@ private func key(_ number: Int) -> [UInt8] { withUnsafeBytes(of: UInt32(number).
 /// Does not compress.
 private let noise = (0..<1000).map { _ in UInt8.random(in: .min ... .max) }
 
-/// Bugs of RocksDB 7.8 that docs/decisions/0001-key-value-store.md lists.
+/// Bugs of RocksDB 7.8 that docs/internals/rocksdb.md lists.
 @Suite("RocksDB's bugs do not reach the store")
 struct RocksDBWorkaroundTests {
     let directory: TemporaryDirectory

@@ -65,7 +65,8 @@ bool isShortage(const Status &error) {
     return error.IsNoSpace() || says(std::strerror(EDQUOT)) || says(std::strerror(EMFILE)) || says(std::strerror(ENFILE));
 }
 
-// Left alone, RocksDB resumes by itself once a full disk has room again. That is not safe in any version: docs/decisions/0001 lists why.
+// Left alone, RocksDB resumes by itself once a full disk has room again. That is not safe in any version:
+// docs/internals/rocksdb.md lists why.
 class FinalWriteErrors final : public rocksdb::EventListener {
   public:
     void OnBackgroundError(BackgroundErrorReason reason, Status *error) override {
