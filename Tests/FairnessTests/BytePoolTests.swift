@@ -26,6 +26,16 @@ struct BytePoolTests {
         #expect(parts.count == 64)
     }
 
+    @Test("Freed room goes to a waiter before a running stream can take it back", arguments: ["one", "other"])
+    func handOver(account: String) async {
+        var held = pool.share(of: "one").permitAtOnce(96 << 20)
+        let waiter = Task { await pool.share(of: account).permit(95 << 20, within: .seconds(600)) }
+        while pool.waitingCount == 0 { await Task.yield() }
+        #expect(exchange(&held, with: nil) != nil)
+        #expect(pool.share(of: "one").permitAtOnce(2 << 20) == nil)
+        #expect(await waiter.value != nil)
+    }
+
     @Test("A large request waits for room, a small one passes it, and one whose time runs out holds nothing")
     func waiting() async {
         let share = pool.share(of: "one")

@@ -41,6 +41,8 @@ package final class BytePool: Sendable {
         }
     }
 
+    var accountShares: [MemoryShare] { shares.withLock { $0.values.compactMap(\.share) } }
+
     func count(of account: String) -> Count {
         counts.withLock { counts in
             let count = counts[account] ?? Count()

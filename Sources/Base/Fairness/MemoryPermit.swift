@@ -7,7 +7,13 @@ package final class MemoryPermit: Sendable {
 
     fileprivate init(_ byteCount: Int, of share: MemoryShare) { (self.byteCount, self.share) = (byteCount, share) }
 
-    deinit { share.hold(-byteCount) }
+    deinit {
+        share.hold(-byteCount)
+        // A running stream asks again at once, and would take the room back before a waiter's next poll.
+        guard share.pool.waitingCount > 0 else { return }
+        for other in share.pool.accountShares where other !== share { other.serveWaiters() }
+        share.serveWaiters()
+    }
 }
 
 extension MemoryShare {

@@ -132,7 +132,7 @@ package final class MemoryShare: Sendable {
         guard isFirst else { return }
         // Any client may free the room. Polling costs the requests that find room nothing.
         Task.detached { [self] in
-            while serveWaiters() { try? await Task.sleep(for: .milliseconds(5)) }
+            while serveWaiters(isPoll: true) { try? await Task.sleep(for: .milliseconds(5)) }
         }
     }
 
@@ -146,7 +146,8 @@ package final class MemoryShare: Sendable {
     }
 
     /// - Returns: whether some are still waiting.
-    private func serveWaiters() -> Bool {
+    @discardableResult
+    func serveWaiters(isPoll: Bool = false) -> Bool {
         let (served, hasMore) = waiters.withLock { waiters -> ([Waiter], Bool) in
             var (served, isBlocked) = ([Waiter](), false)
             waiters?.removeAll { waiter in
@@ -154,7 +155,7 @@ package final class MemoryShare: Sendable {
                 if isServed { served.append(waiter) } else { isBlocked = true }
                 return isServed
             }
-            if waiters?.isEmpty == true { waiters = nil }
+            if isPoll, waiters?.isEmpty == true { waiters = nil }
             return (served, waiters != nil)
         }
         pool.waiting.wrappingSubtract(served.count, ordering: .relaxed)
