@@ -65,14 +65,16 @@ struct RestoreSnapshot: AdminCommand {
     }
 
     private func confirm(_ name: String, on node: AdminClient) async throws(AdminFailure) {
+        // The node that takes the restore decides what stays revoked.
+        let release = try await node.status(seconds: 60).document.programVersion ?? "0."
+        if release.hasPrefix("0.") || release.hasPrefix("1.0.") {
+            let message =
+                "The node runs a release before 1.1.0, whose restores give revoked keys and rights back. Upgrade it, or name an upgraded node with --endpoint."
+            throw .answered(status: 409, AdminErrorDocument(code: "NotUpgraded", message: message))
+        }
         try Console.confirm(
             "Replace all buckets, objects, users and keys of the cluster with those in \(name)? Everything written since the snapshot will be lost. Access that was revoked since then stays revoked.",
             isGiven: yes)
-        // The node that takes the restore decides what stays revoked.
-        guard try await node.status(seconds: 60).document.programVersion?.hasPrefix("1.0.") == true else { return }
-        let message =
-            "The node runs release 1.0.0, whose restores give revoked keys and rights back. Upgrade it, or name an upgraded node with --endpoint."
-        throw .answered(status: 409, AdminErrorDocument(code: "NotUpgraded", message: message))
     }
 
     private func outcome(of path: String, on node: AdminClient) async throws(AdminFailure) -> (RestoreDocument, [UInt8]) {
