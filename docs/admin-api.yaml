@@ -1937,7 +1937,7 @@ components:
         founder: { $ref: "#/components/schemas/NodeID" }
         last_index: { type: integer }
         last_entry_time: { type: string }
-        last_contact_time: { type: string, description: "When the founder last heard a leader. Absent if it has restarted since, or runs an earlier release." }
+        last_contact_time: { type: string, description: "When the founder last heard a leader. Absent if it has restarted since." }
         since_last_contact_ms: { type: integer, description: "How long ago that was." }
         lag_ms: { type: integer, description: "The founder's lag at that contact. It says nothing about later writes." }
         conditions: { type: array, items: { type: string }, description: "What the other fields take for granted, as sentences. Absent once the promotion has begun." }

@@ -46,7 +46,6 @@ extension Examination {
                     isAboutContact ? severity : .failure, checks[problem.code] ?? .health, on: node.id, problem.message,
                     see: "docs/troubleshooting/nodes.md#a-member-is-not-healthy")
             }
-            // Early releases name no problems.
             if node.problems == nil, node.status != "healthy" {
                 add(
                     severity, .health, on: node.id, "Its status is \(node.status). Check its log.",

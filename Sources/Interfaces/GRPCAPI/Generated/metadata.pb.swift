@@ -49,7 +49,7 @@ package nonisolated enum RPCWriteConsistency: SwiftProtobuf.Enum, Swift.CaseIter
   /// docs/reference/consistency.md.
   case eventual // = 1
 
-  /// The level in the node's `write_consistency` setting. Earlier releases refuse it.
+  /// The level in the node's `write_consistency` setting.
   case configured // = 2
   case UNRECOGNIZED(Int)
 
@@ -131,7 +131,7 @@ package nonisolated struct RPCReadOptions: Sendable {
     /// Reads the node's current state, and does not require a quorum.
     case eventual // = 2
 
-    /// The level in the node's `read_consistency` setting. Earlier releases refuse it.
+    /// The level in the node's `read_consistency` setting.
     case configured // = 3
     case UNRECOGNIZED(Int)
 
