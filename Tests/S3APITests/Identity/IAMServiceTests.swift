@@ -73,6 +73,17 @@ struct IAMServiceTests {
         return signer
     }
 
+    @Test("A user's weight is also found by its id, but a role's is not given to the user of that name")
+    func weightsByID() async throws {
+        let service = service()
+        var ids: [String] = []
+        for name in ["heavy", "plain"] {
+            ids.append(try Self.field("UserId", in: try await perform("Action=CreateUser&UserName=\(name)", to: service).text))
+        }
+        let weights = ["user:heavy": 7, "role:plain": 3, "bucket:plain": 2]
+        #expect(service.authority.iam.addingIDs(to: weights) == weights.merging([ids[0]: 7]) { first, _ in first })
+    }
+
     @Test("A user may do what a policy allows, until it is gone, and until their key is")
     func user() async throws {
         let service = service()
