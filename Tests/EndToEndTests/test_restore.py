@@ -14,6 +14,7 @@ from support.admin import ask, rustfs_admin
 from support.backups import create
 from support.bodies import bodies, complete_upload, flip, flip_block, get, new_upload, put, put_part, wait_for_same_bodies
 from support.cluster import Cluster, wait_until
+from support.disk import SickDisks
 
 KIB, MIB = 1 << 10, 1 << 20
 BUCKET = "restored"
@@ -402,6 +403,17 @@ def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_clu
     mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
     mixed.start()
     assert "this restore requires version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
+
+
+def test_a_node_stops_cleanly_during_a_restore(own_cluster):
+    cluster = own_cluster()
+    disks, node, path = SickDisks(cluster), cluster.nodes[0], cluster.directory / "stopped.snap"
+    assert cluster.start().nodes[0].client().request("PUT", "/kept").status == 200
+    assert rustfs_admin("metadata", "snapshot", "create", "--path", path, node=node).code == 0
+    disks.slow_down(node, 60)
+    assert ask(node, "POST", "/metadata/restores", {"path": str(path)})[0] == 202
+    assert node.stop() == 0
+    assert "already shut down" not in node.log()
 
 
 def test_two_administrators_at_once(shared):

@@ -169,8 +169,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         await outside.close()
         await keeper.close()
         await workers.stop { await node.stopReplica() }
-        await node.closeStopped()
-        await restorer.close()
+        await node.closeStopped { await restorer.close() }
         publication.close()
         await files.close()
         afterClosing(files.store.release())

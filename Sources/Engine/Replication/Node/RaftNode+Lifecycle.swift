@@ -61,7 +61,8 @@ extension RaftNode {
         post(.event(.stop))
     }
 
-    func closeStopped() async {
+    /// - Parameter endTasks: waits for tasks that use the loop. No call of theirs waits for the replica or a peer by then.
+    func closeStopped(endTasks: () async -> Void = {}) async {
         try? await loop.submit { [self] in timer.take()?.cancel() }.get()
         await bodies.close()
         try? await loop.flatSubmit { [self] in transport.close() }.get()
@@ -74,6 +75,7 @@ extension RaftNode {
             applier.close()
         }
         closeInbox()
+        await endTasks()
         try? await group.shutdownGracefully()
     }
 
