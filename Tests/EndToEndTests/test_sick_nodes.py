@@ -1,5 +1,8 @@
 """A node with a full, hanging or slow disk, or with narrow links, does not stop the others."""
 
+import signal
+import socket
+
 import grpc
 import pytest
 from support.admin import rustfs_admin
@@ -25,6 +28,11 @@ def start(own_cluster):
         return cluster, disks, sorted(cluster.nodes, key=lambda node: node is not leader)
 
     return start
+
+
+def is_closed(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) != 0
 
 
 def full(disks, node):
@@ -132,6 +140,17 @@ def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
         wait_until(lambda: any(map(leads, sound)), PATIENCE, "a sound node leads")
         wait_for_problem(sound[0], sick, "store_disk_failing")
     cluster.wait_until_ready()
+
+
+def test_a_second_signal_ends_a_node_whose_log_hangs(start):
+    _, disks, (leader, sick, _) = start()
+    with disks.fault(sick, "log", "hanging"):
+        assert leader.client().request("PUT", "/app/key", body=b"x").status == 200
+        wait_until(lambda: "log_stalled" in leader.log(), PATIENCE, leader.log)
+        sick.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: is_closed(sick.admin_port), PATIENCE, sick.log)
+        sick.process.send_signal(signal.SIGTERM)
+        assert sick.process.wait(PATIENCE) == 1
 
 
 @pytest.mark.parametrize("has_session", [False, True])

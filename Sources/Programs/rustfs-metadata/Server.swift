@@ -44,7 +44,7 @@ struct Server: Sendable {
     /// Runs until SIGTERM or SIGINT; the requests in flight are then finished. A second signal ends the process at once, which loses
     /// nothing that was acknowledged.
     @concurrent func run() async throws {
-        try await Node(server: self, stop: StopSignal()).run()
+        try await Node(server: self, stop: StopSignal(logger)).run()
     }
 }
 
@@ -203,7 +203,6 @@ private struct Node: Sendable {
             status.setServing(false)
             listeners.close()
             logger.info("Stopping: waiting for requests in flight to finish")
-            let impatience = Task { if !recovery.isRestarting { await endAtSecondSignal() } }
             let watchdog = Task { await endIfBodyDiskHangs(backend.engine) }
             defer { watchdog.cancel() }
             grpc?.health.stopServing()
@@ -214,7 +213,6 @@ private struct Node: Sendable {
             _ = await grpcEnd
             await console?.stop(gracefully: .seconds(1))
             await admin.stop(gracefully: .seconds(1))
-            impatience.cancel()
         }) {
             let adminAddresses = try await start(admin, "Admin")
             let s3Addresses = try await start(s3, "S3")
@@ -264,9 +262,7 @@ private struct Node: Sendable {
         let seconds = configuration.s3.limits.drainSeconds
         guard seconds > 0, !recovery.isRestarting else { return }
         status.setServing(false)
-        let impatience = Task { await endAtSecondSignal() }
         try? await Task.sleep(for: .seconds(seconds))
-        impatience.cancel()
     }
 
     /// - Parameter name: the endpoint's; in small letters the section of its configuration.
@@ -320,14 +316,6 @@ private struct Node: Sendable {
         while (try? await Task.sleep(for: .seconds(5))) != nil {
             guard engine.bodies.isDiskStuck else { continue }
             logger.error("The disk of mx_path hangs: exiting without a clean shutdown")
-            LogBacklog.standardError.flush(within: .milliseconds(500))
-            _exit(1)
-        }
-    }
-
-    private func endAtSecondSignal() async {
-        for await signal in await UnixSignalsSequence(trapping: .sigterm, .sigint) {
-            logger.warning("Received a second signal: exiting without waiting for requests", metadata: ["signal": "\(signal)"])
             LogBacklog.standardError.flush(within: .milliseconds(500))
             _exit(1)
         }

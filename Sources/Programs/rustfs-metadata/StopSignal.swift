@@ -1,7 +1,10 @@
+import Glibc
+import Logging
 import Synchronization
+import Telemetry
 import UnixSignals
 
-/// The first SIGTERM or SIGINT, which tells the server to stop. The signals stay trapped until the process ends.
+/// The first SIGTERM or SIGINT, which tells the server to stop. A second one ends the process, whatever it is waiting for.
 final class StopSignal: Sendable {
     private struct State {
         var hasArrived = false
@@ -11,10 +14,20 @@ final class StopSignal: Sendable {
 
     private let state = Mutex(State())
 
-    init() async {
+    init(_ logger: Logger) async {
         let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
         Task {
-            for await _ in signals { arrive() }
+            for await _ in signals {
+                // A new sequence, so that one request that reaches both the process and its group counts once.
+                let later = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+                arrive()
+                for await signal in later {
+                    logger.warning(
+                        "Received a second signal: exiting without waiting for requests", metadata: ["signal": "\(signal)"])
+                    LogBacklog.standardError.flush(within: .milliseconds(500))
+                    _exit(1)
+                }
+            }
         }
     }
 
