@@ -411,7 +411,7 @@ def test_a_node_stops_cleanly_during_a_restore(own_cluster):
     assert cluster.start().nodes[0].client().request("PUT", "/kept").status == 200
     assert rustfs_admin("metadata", "snapshot", "create", "--path", path, node=node).code == 0
     disks.slow_down(node, 60)
-    assert ask(node, "POST", "/metadata/restores", {"path": str(path)})[0] == 202
+    assert ask(node, "POST", "/metadata/restores", {"path": str(path)})[0] == 200
     assert node.stop() == 0
     assert "already shut down" not in node.log()
 
