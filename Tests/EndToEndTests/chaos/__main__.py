@@ -101,11 +101,11 @@ class Run:
             assert reply.status == 200, reply
         self.checkpoints = checkpoints.Checkpoints(
             self.cluster.nodes, self.history, self.directory / "backups", self.options.seed, self.note)
-        self.faults = Faults(self.cluster, self.small_disks, sick_disks, self.note, self.options.seed, self.checkpoints)
         self.load = Load(
             self.cluster.nodes, self.history, self.options.seed, self.options.clients, self.options.pause_ms / 1000)
         self.body_load = bodies.BodyLoad(
             self.cluster.nodes, self.history, self.options.seed, self.options.body_clients, self.options.body_mib << 20)
+        self.faults = Faults(self.cluster, self.small_disks, sick_disks, self.note, self.options.seed, self.checkpoints, self.body_load)
         self.watchers = [Watcher(node, self.leaders, self.states) for node in self.cluster.nodes]
         for watcher in self.watchers:
             watcher.start()

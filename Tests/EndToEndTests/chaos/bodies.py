@@ -58,7 +58,7 @@ class BodyLoad:
 
     def __init__(self, nodes, history, seed, clients, bytes_max):
         self.nodes, self.history, self.bytes_max = nodes, history, bytes_max
-        self.stopping = threading.Event()
+        self.stopping, self.resting = threading.Event(), threading.Event()
         self.numbers = itertools.count(1)
         self.lock, self.coming = threading.Lock(), 0
         self.threads = [BodyClient(self, number, random.Random(f"{seed}/body/{number}")) for number in range(clients)]
@@ -100,6 +100,9 @@ class BodyClient(threading.Thread):
     def run(self):
         names, weights = zip(*CALLS)
         while not self.load.stopping.is_set():
+            if self.load.resting.is_set():
+                self.load.stopping.wait(0.1)
+                continue
             call = self.generator.choices(names, weights)[0]
             outcome = getattr(self, call)()
             if outcome is not None:

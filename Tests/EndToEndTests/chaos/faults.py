@@ -112,8 +112,8 @@ def draw_schedule(seed, seconds, kinds, wipe=False, far_behind_every=1200):
 class Faults:
     """Begins and ends faults on a cluster. One thread."""
 
-    def __init__(self, cluster, small_disks, sick_disks, note, seed, checkpoints):
-        self.checkpoints, self.sick_disks, self.seed = checkpoints, sick_disks, seed
+    def __init__(self, cluster, small_disks, sick_disks, note, seed, checkpoints, body_load):
+        self.checkpoints, self.sick_disks, self.seed, self.body_load = checkpoints, sick_disks, seed, body_load
         self.cluster, self.small_disks, self.note = cluster, small_disks, note
         self.counts, self.skipped = collections.Counter(), collections.Counter()
         self.rules = {}
@@ -362,11 +362,15 @@ class Faults:
     def narrow_link(self, fault):
         @contextlib.contextmanager
         def narrow(node):
+            # A quorum does not wait for a follower, so large bodies would offer its links more than they can carry.
+            if node is not self.cluster.leader():
+                self.body_load.resting.set()
             end = self.network(fault, "narrow links", self.between([node.number]), {"bytes_per_second": NARROW_BYTES_PER_SECOND})
             try:
                 yield
             finally:
                 end()
+                self.body_load.resting.clear()
 
         return self.limp(fault, "narrow links", narrow, is_node_healthy=True, with_bodies=False)
 
