@@ -300,7 +300,7 @@ class Bench:
         rates, faults, bodies, operations = Rates(self), Faults(self), Bodies(self), Operations(self)
         backup, programs, controls = Backup(self), Programs(self), Controls(self)
         parts = {
-            "etcd": rates.versus_etcd, "programs": programs.programs, "feed": programs.feed, "batches": rates.batches, "alone": rates.alone, "failover": faults.failover,
+            "feed": programs.feed, "batches": rates.batches, "alone": rates.alone, "failover": faults.failover,
             "lag": faults.lag, "late": faults.late, "large": bodies.throughput, "large-memory": bodies.memory,
             "large-beside": bodies.beside, "watching": operations.watching, "transfers": operations.transfers,
             "locks": programs.locks, "idle-locks": programs.idle_locks, "leases": programs.leases, "lease-end": programs.lease_end,

@@ -1,8 +1,9 @@
-"""What programs get of a cluster by gRPC, beside etcd: writes, transactions, the change feed, locks and leases."""
+"""What programs get of a cluster by gRPC, beside etcd: the change feed, locks and leases."""
 
 import os
 import statistics
 
+from call_load import PUTS_PER_TRANSACTION, call_command
 from cluster_rates import BUCKET, Ours, Rates, Theirs, grpc_command, measured
 from clusters import wait_until
 from figures import ROOT, run_load, say
@@ -34,10 +35,6 @@ class OursForPrograms(Ours):
 
     put = Theirs.put
 
-    def put_without_ids(self, clients, seconds):
-        program, *arguments = self.put(clients, seconds)
-        return [program, "-request-ids=false", *arguments]
-
     def put_from_rust(self, clients, seconds):
         """The same load as `put`, over as many connections."""
         go = self.put(clients, seconds)
@@ -53,26 +50,10 @@ class Programs(Rates):
                 with side_kind(self.directory) as side:
                     yield side
 
-    def programs(self):
-        say("== Cluster of three for programs: gRPC against etcd")
-        kinds = {"put": "gRPC: put by 64 clients", "commit": "gRPC: transaction of 10 puts by 64 clients"}
-        for side in self.turns():
-            for kind, what in kinds.items():
-                self.note(side, what, measured(side, side.put(64, self.bench.seconds, kind)))
-        add, rate = self.bench.figures.add, "requests_per_second"
-        add("gRPC: puts/s by 64 clients, of etcd's", self.ratio(kinds["put"], rate), "ratio", 1.5, at_least=True)
-        add("gRPC: transactions of 10 puts/s, of etcd's", self.ratio(kinds["commit"], rate), "ratio", 2, at_least=True)
-        for what in kinds.values():
-            for side in ("cluster", "etcd"):
-                add(f"{what}: {side}", self.median(side, what, rate), "requests/s")
-                add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms")
-                add(f"{what}: {side}, CPU of each member", self.median(side, what, "cpu_us"), "µs/request")
-
     def rust(self):
         say("== Puts by 64 clients: the Rust client against the Go load generator")
         add, rate, rounds = self.bench.figures.add, "requests_per_second", []
-        # The third load shows what request ids cost the server.
-        loads = {"Rust": OursForPrograms.put_from_rust, "Go": OursForPrograms.put, "Go without ids": OursForPrograms.put_without_ids}
+        loads = {"Rust": OursForPrograms.put_from_rust, "Go": OursForPrograms.put}
         order = list(loads)
         for _ in range(self.bench.rounds):
             order = order[1:] + order[:1]
@@ -84,9 +65,8 @@ class Programs(Rates):
                     self.found.setdefault((name, "put"), []).append(figures)
                     rounds[-1][name] += figures[rate]
                     say(f"   {name}: {figures[rate]:.0f}/s")
-        for name, target in (("Go", 0.9), ("Go without ids", None)):
-            ratio = statistics.median(sums["Rust"] / sums[name] for sums in rounds)
-            add(f"Puts/s from Rust, relative to {name}", ratio, "ratio", target, at_least=True)
+        ratio = statistics.median(sums["Rust"] / sums["Go"] for sums in rounds)
+        add("Puts/s from Rust, relative to Go", ratio, "ratio", 0.9, at_least=True)
         for name in loads:
             add(f"Puts from {name}", self.median(name, "put", rate), "requests/s")
             add(f"Puts from {name}: p99", self.median(name, "put", "p99_us") / 1000, "ms")
@@ -101,7 +81,7 @@ class Programs(Rates):
             watched = side.command("put", 64, seconds=self.bench.seconds, rate=rate, watchers=WATCHERS, prefix="seen-")
             self.note(side, what, measured(side, watched))
             if side.name == "cluster":
-                run_load(side.command("commit", 64, seconds=600, keys=PAST_CHANGES // 10, prefix="past-"))
+                run_load(call_command("transaction", side.cluster.grpc_ports, calls=PAST_CHANGES // PUTS_PER_TRANSACTION, prefix="past-"))
                 rates.append(run_load(side.command("changes", 1, keys=PAST_CHANGES))["requests_per_second"])
         add = self.bench.figures.add
         for side, target in (("cluster", 50), ("etcd", None)):

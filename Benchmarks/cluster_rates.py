@@ -1,10 +1,9 @@
 """What a cluster of three does a second, beside etcd on the same disk; only one of the two runs at a time."""
 
 import statistics
-import subprocess
 
 from clusters import Cluster, EtcdCluster
-from figures import ROOT, load, load_command, require_spare_keys, run_load, say
+from figures import ROOT, load_command, require_spare_keys, run_load, say
 from s3_client import S3Client
 
 GRPC_LOAD = ROOT / ".build" / "bench-tools" / "grpc-load"
@@ -45,12 +44,6 @@ class Ours:
         options = {"keys": int(30_000 * (seconds + 1)), "prefix": self.prefix(), **options}
         return load_command("put", self.cluster.s3_ports, clients, size=SIZE, seconds=seconds, warm_up=1, **options)
 
-    def fill(self, keys):
-        load("put", *self.cluster.s3_ports, size=SIZE, keys=keys, seconds=600)
-
-    def get(self, clients, seconds, keys):
-        return load_command("get", self.cluster.s3_ports, clients, seconds=seconds, keys=keys)
-
 
 class Local(Ours):
     """A server without a cluster."""
@@ -88,15 +81,9 @@ class Theirs:
     def command(self, kind, clients, **options):
         return grpc_command("etcd", self.cluster.ports, kind, clients, **options)
 
-    def put(self, clients, seconds, kind="put", **options):
+    def put(self, clients, seconds, **options):
         self.prefixes += 1
-        return self.command(kind, clients, seconds=seconds, keys=1 << 40, prefix=f"run-{self.prefixes}-", **options)
-
-    def fill(self, keys):
-        run_load(self.command("put", 64, seconds=600, keys=keys))
-
-    def get(self, clients, seconds, keys):
-        return self.command("get", clients, seconds=seconds, keys=keys)
+        return self.command("put", clients, seconds=seconds, keys=1 << 40, prefix=f"run-{self.prefixes}-", **options)
 
 
 def measured(side, command):
@@ -106,12 +93,11 @@ def measured(side, command):
     require_spare_keys(command, figures)
     spent = [after - then for after, then in zip(side.cluster.processor_seconds(), before)]
     figures["cpu_us"] = sum(spent) / len(spent) / figures["all_requests"] * 1e6
-    figures["cpu_us_max"] = max(spent) / figures["all_requests"] * 1e6
     return figures
 
 
 class Rates:
-    """Puts and gets of both sides; medians of some rounds, in which the sides take turns."""
+    """Rates of both sides; medians of some rounds, in which the sides take turns."""
 
     def __init__(self, bench):
         self.bench = bench
@@ -135,33 +121,6 @@ class Rates:
         """Ours over theirs: the median of the rounds' ratios."""
         pairs = zip(self.found["cluster", what], self.found["etcd", what])
         return statistics.median(ours[name] / theirs[name] for ours, theirs in pairs)
-
-    def versus_etcd(self):
-        say(f"== Cluster of three against etcd: {subprocess.getoutput('etcd --version').splitlines()[0]}")
-        puts = {1: "PUT by 1 client", 64: "PUT by 64 clients", 1000: "PUT by 1000 clients"}
-        read, keys = "GET by 64 clients", 10_000
-        for _ in range(self.bench.rounds):
-            for kind in (Ours, Theirs):
-                with kind(self.directory) as side:
-                    for clients, what in puts.items():
-                        self.note(side, what, measured(side, side.put(clients, self.bench.seconds)))
-                    side.fill(keys)
-                    self.note(side, read, measured(side, side.get(64, self.bench.seconds, keys)))
-        add, rate = self.bench.figures.add, "requests_per_second"
-        add("PUT by 1 client: p50, of etcd's", self.ratio(puts[1], "p50_us"), "ratio", 0.6)
-        add("PUT by 64 clients: puts/s, of etcd's", self.ratio(puts[64], rate), "ratio", 2.5, at_least=True)
-        add("PUT by 1000 clients: puts/s, of etcd's", self.ratio(puts[1000], rate), "ratio", 1.8, at_least=True)
-        add("Linearizable GET by 64 clients: gets/s, of etcd's", self.ratio(read, rate), "ratio", 4, at_least=True)
-        members = 3
-        add("PUT by 64 clients: CPU of all members", members * self.median("cluster", puts[64], "cpu_us"), "µs/request", 130)
-        for what in (*puts.values(), read):
-            for side in ("cluster", "etcd"):
-                add(f"{what}: {side}", self.median(side, what, rate), "requests/s")
-                add(f"{what}: {side}, p50", self.median(side, what, "p50_us") / 1000, "ms")
-                add(f"{what}: {side}, p99", self.median(side, what, "p99_us") / 1000, "ms")
-                add(f"{what}: {side}, CPU of each member", self.median(side, what, "cpu_us"), "µs/request")
-                add(f"{what}: {side}, CPU of the busiest member", self.median(side, what, "cpu_us_max"), "µs/request")
-                add(f"{what}: {side}, generator", self.median(side, what, "generator_load"), "processors")
 
     def batches(self):
         say("== Cluster: many operations in a proposal against one at a time")

@@ -253,18 +253,22 @@ class ProxiedCluster(Cluster):
 
 
 class EtcdCluster(Processes):
-    """Members of etcd, as Debian's etcd-server has it, with its defaults."""
+    """Members of etcd, as Debian 13's etcd-server has it, with its defaults."""
+
+    binary = ROOT / ".build" / "etcd" / "usr" / "bin" / "etcd"
 
     def __init__(self, directory, count=3):
         super().__init__(directory, count)
         ports = free_ports(2 * count)
         self.ports, self.peer_ports = ports[:count], ports[count:]
+        # Options for the load generators.
+        self.caller = {}
 
     def command(self, member):
         client, peer = (f"http://127.0.0.1:{ports[member]}" for ports in (self.ports, self.peer_ports))
         initial = ",".join(f"m{other}=http://127.0.0.1:{port}" for other, port in enumerate(self.peer_ports))
         return [
-            "etcd", "--name", f"m{member}", "--data-dir", str(self.directory / str(member)), "--log-level", "error",
+            str(self.binary), "--name", f"m{member}", "--data-dir", str(self.directory / str(member)), "--log-level", "error",
             "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
             "--initial-advertise-peer-urls", peer, "--initial-cluster", initial, "--initial-cluster-state", "new",
             "--quota-backend-bytes", str(8 << 30),

@@ -13,10 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from arguments import amount, positive, scratch_directory, some_of
-from cluster_rates import SIZE, grpc_command
+from cluster_rates import SIZE
 from clusters import Processes
 from figures import (
-    CONNECTIONS,
     ROOT,
     Figures,
     load_command,
@@ -24,8 +23,8 @@ from figures import (
     run_load,
     say,
 )
-from full_peers import ConfiguredEtcd, ConfiguredMinIO
-from full_settings import BUCKET, ConfiguredCluster, Step
+from full_peers import ConfiguredMinIO
+from full_settings import ConfiguredCluster, Step
 
 LADDER = {
     Step.PLAIN: "plain", Step.PEER_SECRET: "+ peer secret", Step.USER: "+ user", Step.BUCKET: "+ bucket settings", Step.TLS: "+ client TLS",
@@ -75,22 +74,6 @@ class Comparisons:
     def step_turn(self, step: Step) -> Turn:
         return self.s3_turn(ConfiguredCluster(self.directory, step))
 
-    def grpc_turn(self, cluster: ConfiguredCluster | ConfiguredEtcd) -> Turn:
-        # etcd has no counterpart to a bucket's settings.
-        bucket = f"{BUCKET}-bare"
-        server, ports = ("etcd", cluster.ports) if isinstance(cluster, ConfiguredEtcd) else ("metadata", cluster.grpc_ports)
-
-        def run(kind: str, prefix: str, keys: int = 1 << 40) -> Result:
-            options = {"bucket": bucket, "prefix": prefix, "keys": keys, **self.load_options, **cluster.caller}
-            return measure(cluster, grpc_command(server, ports, kind, CONNECTIONS, **options))
-
-        with cluster:
-            if isinstance(cluster, ConfiguredCluster):
-                cluster.add_bucket(bucket)
-            put = run("put", "key-")
-            get = run("get", "key-", min(put.requests, READ_KEYS_MAX))
-            return {"gRPC put": put, "gRPC get": get, "gRPC transaction": run("commit", "ten-")}
-
     def compare(self, sides: Mapping[str, Callable[[], Turn]], floors: Mapping[tuple[str, str], float]) -> None:
         """Prints a table for each load, with ratios to the first side. `floors` has the lowest acceptable ones, by load and side."""
         names = list(sides)
@@ -117,20 +100,12 @@ class Comparisons:
         sides = {name: functools.partial(self.step_turn, step) for step, name in LADDER.items()}
         self.compare(sides, {("PUT", LADDER[Step.BUCKET]): 0.8, ("GET", LADDER[Step.BUCKET]): 0.85})
 
-    def etcd(self) -> None:
-        say("== Compared with etcd, with TLS and a user on both sides")
-        sides = {
-            "etcd": lambda: self.grpc_turn(ConfiguredEtcd(self.directory)),
-            "here": lambda: self.grpc_turn(ConfiguredCluster(self.directory)),
-        }
-        self.compare(sides, {("gRPC put", "here"): 2, ("gRPC transaction", "here"): 2})
-
     def minio(self) -> None:
         say("== Compared with MinIO, with the full settings on both sides")
         self.compare({"minio": lambda: self.s3_turn(ConfiguredMinIO(self.directory)), "here": lambda: self.step_turn(Step.TLS)}, {})
 
 
-PARTS = {"ladder": Comparisons.ladder, "etcd": Comparisons.etcd, "minio": Comparisons.minio}
+PARTS = {"ladder": Comparisons.ladder, "minio": Comparisons.minio}
 
 
 def main() -> int:

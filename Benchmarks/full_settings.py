@@ -97,7 +97,7 @@ class ConfiguredCluster(Cluster):
 
     @property
     def caller(self) -> dict[str, str]:
-        """Options for s3-load and grpc-load."""
+        """Options for the load generators."""
         return self.keys | ({"ca_file": str(self.certificate.file)} if self.tls_members else {})
 
     def environment(self, member: int) -> dict[str, str]:

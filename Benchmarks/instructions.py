@@ -23,9 +23,10 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from arguments import scratch_directory, some_of
+from call_load import PUTS_PER_TRANSACTION, call_command  # noqa: E402
 from clusters import Cluster  # noqa: E402
-from figures import BINARIES, load, say  # noqa: E402
-from full_settings import BUCKET, ConfiguredCluster  # noqa: E402
+from figures import BINARIES, load, run_load, say  # noqa: E402
+from full_settings import BUCKET, ConfiguredCluster, Step  # noqa: E402
 from s3_client import S3Client  # noqa: E402
 
 TABLE = pathlib.Path(__file__).with_name("instructions.txt")
@@ -36,6 +37,9 @@ KEYS = 1500
 PLAIN_ROWS = ("get", "put", "apply", "list")
 FULL_ROWS = ("full-get", "full-put", "full-apply")
 FULL_KEYS = 200
+# The number of calls in a round.
+GRPC_CALLS = {"grpc-put": 300, "grpc-get": 600, "grpc-transaction": 60}
+ROWS = (*PLAIN_ROWS, *FULL_ROWS, *GRPC_CALLS)
 # RaftCore.tick() as callgrind names it: it runs once a tick, whatever else there is to do.
 TICK = "4Raft0A4CoreV4tick"
 # ReplicatedStateMachine.apply(_:in:) and RocksDBStore.commit: what every node does for a write.
@@ -63,6 +67,7 @@ class CountedCluster:
     """A cluster under callgrind, which starts to count once the bucket is filled."""
 
     callgrind_options = ()
+    counts_insertions = False
 
     def __init__(self, directory, nodes=1, make=Cluster):
         self.directory = pathlib.Path(directory) / "instructions"
@@ -142,7 +147,7 @@ class CountedCluster:
         for caller, callee, count, cost in read_dump(path, functions):
             if APPLYING.match(callee) and not APPLYING.match(caller):
                 applying[callee] += cost
-            elif BY_CHANCE.match(callee):
+            elif BY_CHANCE.match(callee) and not self.counts_insertions:
                 functions["left out"] -= cost
                 applying["left out"] -= cost
             elif RECLAIMING.match(callee):
@@ -179,7 +184,7 @@ class CountedCluster:
         for name, run in self.loads().items():
             samples = [self.sample(functools.partial(run, number)) for number in range(ROUNDS)]
             yield name, median(without_idle_work(sample, idle) for sample in samples)
-            if name.endswith("put"):
+            if name in ("put", "full-put"):
                 applying = ({function: count / each.requests for function, count in each.applying.items()} for each in samples)
                 yield name.replace("put", "apply"), median(applying)
 
@@ -205,6 +210,31 @@ class FullNode(CountedCluster):
 
     def loads(self):
         return {f"full-{kind}": functools.partial(self.send, kind) for kind in ("put", "get")}
+
+
+class GRPCNode(CountedCluster):
+    """A node with plain settings that gets one gRPC call at a time.
+
+    Its keys are scattered, and the skip lists count, because an insertion at a random place is much of what a write costs."""
+
+    counts_insertions = True
+
+    def __init__(self, directory):
+        super().__init__(directory, make=functools.partial(ConfiguredCluster, step=Step.PLAIN))
+        self.writes = 0
+
+    def send(self, kind, calls, _=None):
+        first = 0
+        if kind != "get":
+            first, self.writes = self.writes << 32, self.writes + 1
+        return run_load(call_command(kind, self.cluster.grpc_ports, clients=1, calls=calls, first=first, keys=KEYS))["all_requests"]
+
+    def fill(self):
+        for kind, calls in (("transaction", KEYS // PUTS_PER_TRANSACTION), ("put", 20), ("get", 20)):
+            self.send(kind, calls)
+
+    def loads(self):
+        return {name: functools.partial(self.send, name.removeprefix("grpc-"), calls) for name, calls in GRPC_CALLS.items()}
 
 
 def without_idle_work(sample, idle):
@@ -262,7 +292,7 @@ def demangled(names):
 
 def rows(directory, names):
     """Yields the name of each row, its cost by function, and the node that was measured."""
-    for make, measured in ((CountedCluster, PLAIN_ROWS), (FullNode, FULL_ROWS)):
+    for make, measured in ((CountedCluster, PLAIN_ROWS), (FullNode, FULL_ROWS), (GRPCNode, GRPC_CALLS)):
         if set(names) & set(measured):
             with make(directory) as node:
                 yield from ((name, cost, node) for name, cost in node.costs() if name in names)
@@ -288,7 +318,7 @@ def read_table():
 
 def main():
     parser = argparse.ArgumentParser(prog="script/bench instructions")
-    parser.add_argument("--only", type=some_of(PLAIN_ROWS + FULL_ROWS), default=PLAIN_ROWS + FULL_ROWS)
+    parser.add_argument("--only", type=some_of(ROWS), default=ROWS)
     parser.add_argument("--functions", type=int, default=0)
     parser.add_argument("--save", action="store_true")
     parser.add_argument("--directory", default=str(ROOT / ".build" / "bench"))
@@ -298,7 +328,7 @@ def main():
         for name, cost, node in measured:
             count = round(total(cost))
             ratio = count / table.get(name, count)
-            print(f"{name:<10} {count:>9} instructions a request, {ratio:.3f} of the table's")
+            print(f"{name:<16} {count:>9} instructions a request, {ratio:.3f} of the table's")
             top = sorted(cost.items(), key=lambda item: -item[1])[: options.functions]
             for (_, own), function in zip(top, demangled([function for function, _ in top])):
                 print(f"  {own:>9.0f} {function[:150]}")

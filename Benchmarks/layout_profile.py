@@ -18,7 +18,7 @@ sys.dont_write_bytecode = True
 sys.path[:0] = [str(ROOT / "Tests" / "EndToEndTests" / "support")]
 
 from arguments import scratch_directory
-from cluster_rates import grpc_command  # noqa: E402
+from call_load import Watchers, call_command  # noqa: E402
 from figures import BINARIES, load, run_load  # noqa: E402
 from full_settings import BUCKET, ConfiguredCluster  # noqa: E402
 from instructions import LINKED, PROFILE, CountedCluster  # noqa: E402
@@ -70,19 +70,29 @@ def loads(cluster, scale):
         plain = load(kind, *cluster.s3_ports[1:], bucket=BARE_BUCKET, **options)
         return full["all_requests"] + plain["all_requests"]
 
-    def grpc(kind, keys, prefix="key-", seconds=600):
-        options = {"keys": keys, "seconds": seconds, "warm_up": 0, "bucket": BARE_BUCKET, "connections": 1}
+    def grpc(kind, prefix="key-", **options):
+        options = {"clients": 16, "bucket": BARE_BUCKET, "patience": "10m", **options}
         sides = {"secure-": (cluster.grpc_ports[:1], cluster.caller), "plain-": (cluster.grpc_ports[1:], cluster.keys)}
         return sum(
-            run_load(grpc_command("metadata", ports, kind, 16, prefix=side + prefix, **options, **caller))["all_requests"]
+            run_load(call_command(kind, ports, prefix=side + prefix, **options, **caller))["all_requests"]
             for side, (ports, caller) in sides.items())
+
+    def watched_puts(count):
+        options = {"bucket": BARE_BUCKET, "prefix": "watched-", "patience": "10m", **cluster.keys}
+        with Watchers(cluster.grpc_ports[1:], clients=10, changes=count, **options) as watchers:
+            run_load(call_command("put", cluster.grpc_ports[1:], clients=1, calls=count, **options))
+            watchers.wait_for_changes()
+        return count
 
     yield lambda: s3("put", 600 * scale) + s3("put", 200)
     yield lambda: s3("put", 50 * scale, prefix="lone-", connections=1)
     yield lambda: s3("get", 600, passes=scale) + s3("head", 300, passes=1)
     yield lambda: s3("list", 10, passes=scale, connections=4)
     yield lambda: as_sdk(cluster, 20 * scale)
-    yield lambda: grpc("put", 250 * scale) + grpc("get", 250, seconds=0.5) + grpc("commit", 1 << 40, "ten-", seconds=0.5)
+    yield lambda: grpc("put", calls=250 * scale) + grpc("get", keys=250, calls=500 * scale) + grpc("transaction", "ten-", calls=50 * scale)
+    yield lambda: grpc("put", "older-", calls=50 * scale, protection="request-ids")
+    yield lambda: grpc("list", keys=250 * scale, calls=2, clients=1)
+    yield lambda: watched_puts(20 * scale)
 
 
 def hot_functions(directory):

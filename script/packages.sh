@@ -94,6 +94,36 @@ install_ceph() (
     mv ceph ..
 )
 
+# Unpacks etcd 3.5 from Debian 13 into .build/etcd, because Debian 12 has only 3.4. It runs on both. apt fetches it from the system's mirror
+# and verifies it with Debian's keys, but uses sources and lists of its own.
+install_etcd() (
+    [[ -d .build/etcd ]] && exit 0
+    if ! command -v apt-get >/dev/null; then
+        echo "There is no apt, which fetches etcd. Put a build of etcd 3.5 at .build/etcd/usr/bin/etcd." >&2
+        exit 1
+    fi
+    install_packages debian-archive-keyring
+    echo "Unpacking Debian 13's etcd into .build/etcd" >&2
+    mkdir -p .build
+    work=$(mktemp -d "$PWD/.build/etcd-XXXXXX")
+    trap 'rm -rf "$work"' EXIT
+    cd "$work" || exit
+    mkdir -p lists/partial cache/archives/partial sources
+    # shellcheck disable=SC2016  # apt expands this.
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+    keys=/usr/share/keyrings/debian-archive-keyring.gpg
+    echo "deb [signed-by=$keys target=Packages] ${mirror:-http://deb.debian.org/debian} trixie main" >sources/trixie.list
+    apt=(
+        apt-get -qq -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work/cache" -o "APT::Sandbox::User=$(id -un)"
+        -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/sources"
+    )
+    "${apt[@]}" update --error-on=any
+    "${apt[@]}" download etcd-server/trixie
+    dpkg-deb --extract etcd-server_*.deb etcd
+    etcd/usr/bin/etcd --version >/dev/null
+    mv etcd ..
+)
+
 # shellcheck source=script/progress.sh
 source script/progress.sh
 

@@ -13,14 +13,12 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/metadata"
 )
 
 var (
-	accessKey       = flag.String("access-key", "", "the access key, or the name of etcd's user (default: our root user, and none for etcd)")
-	secretKey       = flag.String("secret-key", "", "its secret key or password")
-	caFile          = flag.String("ca-file", "", "use TLS, and trust the authorities in this PEM file")
-	sendsRequestIDs = flag.Bool("request-ids", true, "send request ids to rustfs-metadata, as its clients do; fill never does")
+	accessKey = flag.String("access-key", "", "the access key, or the name of etcd's user (default: our root user, and none for etcd)")
+	secretKey = flag.String("secret-key", "", "its secret key or password")
+	caFile    = flag.String("ca-file", "", "use TLS, and trust the authorities in this PEM file")
 )
 
 // clientTLS returns nil for plain connections.
@@ -55,7 +53,7 @@ func dialOptions() []grpc.DialOption {
 		transport = grpc.WithTransportCredentials(credentials.NewTLS(config))
 	}
 	caller := basicCredentials("Basic " + base64.StdEncoding.EncodeToString([]byte(keys)))
-	return []grpc.DialOption{transport, grpc.WithBlock(), grpc.WithPerRPCCredentials(caller)}
+	return []grpc.DialOption{transport, grpc.WithBlock(), grpc.WithPerRPCCredentials(caller), grpc.WithUnaryInterceptor(protect)}
 }
 
 func randomText() string {
@@ -63,12 +61,4 @@ func randomText() string {
 	_, err := rand.Read(bytes[:])
 	must(err)
 	return hex.EncodeToString(bytes[:])
-}
-
-// identified gives a write a request id of the form that our clients use.
-func identified() context.Context {
-	if !*sendsRequestIDs {
-		return context.Background()
-	}
-	return metadata.AppendToOutgoingContext(context.Background(), "x-rustfs-request-id", randomText())
 }

@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	commitCount   = 10
 	listedCount   = 100
 	releasedCount = 1000
 )

@@ -1,4 +1,5 @@
 // grpc-load sends one kind of request to etcd or to rustfs-metadata and prints one line of figures, in the words of s3-load.
+// It uses real client libraries, for loads such as locks and leases. call-load measures the rates of simple calls.
 //
 // script/bench builds it, without modules: on Debian's golang-etcd-server-dev, and on what protoc makes of Protos.
 package main
@@ -25,7 +26,6 @@ type result struct {
 
 // plan is what all clients share.
 type plan struct {
-	kind   string
 	prefix string
 	keys   int64
 	// Requests a second of all clients; 0: as many as are answered.
@@ -35,9 +35,6 @@ type plan struct {
 	end         time.Time
 	next        int64
 }
-
-// What a commit puts.
-const commitCount = 10
 
 func must(err error) {
 	if err != nil {
@@ -66,23 +63,6 @@ func processorSeconds() float64 {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()).Seconds()
 }
 
-// send makes the request of a number.
-func (p *plan) send(member store, number int64) error {
-	key := func(number int64) string { return fmt.Sprintf("%s%d", p.prefix, number%p.keys) }
-	switch p.kind {
-	case "get":
-		return member.get(key(number))
-	case "commit":
-		keys := make([]string, commitCount)
-		for place := range keys {
-			keys[place] = key(number*commitCount + int64(place))
-		}
-		return member.putAll(keys)
-	default:
-		return member.put(key(number))
-	}
-}
-
 // due is when the request of a number is to begin.
 func (p *plan) due(number int64) time.Time {
 	return p.start.Add(time.Duration(float64(number) / p.rate * float64(time.Second)))
@@ -93,14 +73,14 @@ func (p *plan) run(member store) result {
 	var r result
 	for p.rate > 0 || time.Now().Before(p.end) {
 		number := atomic.AddInt64(&p.next, 1) - 1
-		if p.kind != "get" && number >= p.keys {
+		if number >= p.keys {
 			return r
 		}
 		if p.rate > 0 {
 			time.Sleep(time.Until(p.due(number)))
 		}
 		begin := time.Now()
-		err := p.send(member, number)
+		err := member.put(fmt.Sprintf("%s%d", p.prefix, number))
 		now := time.Now()
 		r.answers++
 		if err != nil {
@@ -125,7 +105,7 @@ func main() {
 	seconds := flag.Float64("seconds", 5, "measured seconds, after those of warming up")
 	warmUp := flag.Float64("warm-up", 1, "seconds of warming up")
 	prefix := flag.String("prefix", "key-", "keys are PREFIX0, PREFIX1, …")
-	keys := flag.Int64("keys", 10000, "distinct keys; get goes round, the others end after the last one")
+	keys := flag.Int64("keys", 10000, "distinct keys; a load ends after the last one")
 	size := flag.Int("size", 256, "bytes of each value")
 	name := flag.String("bucket", "bench", "where rustfs-metadata has the keys")
 	rate := flag.Float64("rate", 0, "requests a second, all keys; 0: as many as are answered")
@@ -135,8 +115,8 @@ func main() {
 	first := flag.Uint64("first", 0, "fill: the number of the first object")
 	isOrdered := flag.Bool("ordered", false, "fill: keys sort by their numbers, instead of being scattered")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|get|commit|changes|lock|expire|fill|center")
-		fmt.Fprintf(os.Stderr, "commit puts %d keys at once. changes reads what the change feed of the bucket has of KEYS puts.\n", commitCount)
+		fmt.Fprintln(os.Stderr, "grpc-load --server etcd|metadata --endpoints ADDRESSES [OPTION…] put|changes|lock|expire|fill|center")
+		fmt.Fprintln(os.Stderr, "changes reads what the change feed of the bucket has of KEYS puts.")
 		fmt.Fprintln(os.Stderr, "lock hands one lock around the clients. expire lets KEYS leases end, at a rate or all at once.")
 		fmt.Fprintln(os.Stderr, "fill writes KEYS of object-load's objects to rustfs-metadata, and prints nothing.")
 		fmt.Fprintln(os.Stderr, "center overwrites and lists KEYS external bodies until it is stopped, and prints a line every SECONDS.")
@@ -144,7 +124,7 @@ func main() {
 	}
 	flag.Parse()
 	kind := flag.Arg(0)
-	kinds := map[string]bool{"put": true, "get": true, "commit": true, "changes": true, "lock": true, "expire": true}
+	kinds := map[string]bool{"put": true, "changes": true, "lock": true, "expire": true}
 	kinds["fill"] = *server == "metadata" && *size >= 8
 	kinds["center"] = *server == "metadata"
 	if flag.NArg() != 1 || !kinds[kind] || *endpoints == "" || *batch < 1 || *leases%(holderCount**batch) != 0 ||
@@ -174,7 +154,7 @@ func main() {
 		return
 	}
 
-	p := &plan{kind: kind, prefix: *prefix, keys: *keys, rate: *rate}
+	p := &plan{prefix: *prefix, keys: *keys, rate: *rate}
 	if kind == "center" {
 		runCenter(pool, *clients, p, time.Duration(*seconds*float64(time.Second)))
 		return

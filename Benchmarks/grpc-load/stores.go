@@ -17,10 +17,6 @@ import (
 // store is a connection to one member, which clients share.
 type store interface {
 	put(key string) error
-	// A linearizable read of a key that is there.
-	get(key string) error
-	// All or none.
-	putAll(keys []string) error
 	// Tells of each change as it comes, until tell returns false.
 	watch(fromOldest bool, begun func(), tell func(key string, isDeleted bool) bool) error
 	contend(prefix string) contender
@@ -53,23 +49,6 @@ func openEtcd(address, value string) store {
 
 func (e etcd) put(key string) error {
 	_, err := e.client.Put(context.Background(), key, e.value)
-	return err
-}
-
-func (e etcd) get(key string) error {
-	answer, err := e.client.Get(context.Background(), key)
-	if err == nil && len(answer.Kvs) != 1 {
-		err = fmt.Errorf("no such key: %s", key)
-	}
-	return err
-}
-
-func (e etcd) putAll(keys []string) error {
-	operations := make([]clientv3.Op, len(keys))
-	for number, key := range keys {
-		operations[number] = clientv3.OpPut(key, e.value)
-	}
-	_, err := e.client.Txn(context.Background()).Then(operations...).Commit()
 	return err
 }
 
@@ -121,20 +100,6 @@ func (b bucket) request(key string) *rustfs.PutObjectRequest {
 
 func (b bucket) put(key string) error {
 	_, err := b.client.PutObject(identified(), b.request(key))
-	return err
-}
-
-func (b bucket) get(key string) error {
-	_, err := b.client.GetObject(context.Background(), &rustfs.GetObjectRequest{Bucket: b.name, Key: key})
-	return err
-}
-
-func (b bucket) putAll(keys []string) error {
-	operations := make([]*rustfs.Operation, len(keys))
-	for number, key := range keys {
-		operations[number] = &rustfs.Operation{Operation: &rustfs.Operation_Put{Put: b.request(key)}}
-	}
-	_, err := b.client.Commit(identified(), &rustfs.CommitRequest{Operations: operations})
 	return err
 }
 

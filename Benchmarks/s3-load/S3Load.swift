@@ -24,6 +24,10 @@ struct S3Load: AsyncParsableCommand {
         case list
     }
 
+    enum Order: String, ExpressibleByArgument, CaseIterable {
+        case adjacent, scattered
+    }
+
     @Argument(help: "fixed, get, head, put or list.") var kind: Kind
     @Option var host = "127.0.0.1"
     @Option(parsing: .singleValue, help: "May be given several times: the connections are spread over all.") var port: [Int]
@@ -35,6 +39,8 @@ struct S3Load: AsyncParsableCommand {
     @Option(help: "Target of fixed requests.") var path = "/"
     @Option var bucket = "bench"
     @Option(help: "Keys are PREFIX0, PREFIX1, …") var prefix = "key-"
+    @Option(help: "The number of the first key.") var first = 0
+    @Option(help: "scattered replaces each key's number with a hash of it.") var order = Order.adjacent
     @Option(help: "Keys in each folder: PREFIX0/0, PREFIX0/1, …, PREFIX1/0, …; 0 for keys without folders.") var folderSize = 0
     @Option(help: "Distinct keys; put ends after the last one. Their requests are signed before the first is sent.") var keys =
         10_000
@@ -109,8 +115,8 @@ struct S3Load: AsyncParsableCommand {
         }
         let signer = RequestSigner(
             host: "\(host):\(port[0])", accessKey: accessKey, secretKey: secretKey, region: region, time: time(nil))
-        for number in 0..<keys {
-            let key = folderSize > 0 ? "\(prefix)\(number / folderSize)/\(number % folderSize)" : "\(prefix)\(number)"
+        for number in first..<first + keys {
+            let key = prefix + (folderSize > 0 ? "\(name(number / folderSize))/\(name(number % folderSize))" : name(number))
             if kind == .list {
                 list.append(
                     signer.head(method: "GET", path: "/\(bucket)", query: "list-type=2&start-after=\(key)", bodyByteCount: nil))
@@ -125,6 +131,11 @@ struct S3Load: AsyncParsableCommand {
             list.body = ByteBuffer(repeating: UInt8(ascii: "b"), count: size)
         }
         return list
+    }
+
+    private func name(_ number: Int) -> String {
+        // As in object-load. The factor is odd, so no two numbers collide.
+        order == .scattered ? String(UInt64(number) &* 0x9e37_79b9_7f4a_7c15, radix: 16) : String(number)
     }
 
     /// Of this process so far.
