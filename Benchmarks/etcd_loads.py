@@ -9,6 +9,7 @@ import shlex
 import signal
 import statistics
 import subprocess
+import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -25,6 +26,8 @@ WATCHERS = 100
 BYSTANDERS = 1000
 # Watchers must know how many puts to wait for, so that load has a number of puts for each second of --seconds.
 WATCHED_PUTS_PER_SECOND = 100
+# A profiler needs a moment before it records.
+ATTACH_SECONDS = 1
 
 # What a load generator printed.
 Run = dict[str, float]
@@ -56,6 +59,7 @@ class Loads:
             return
         with subprocess.Popen([*shlex.split(self.options.attach), ",".join(map(str, self.cluster.pids))]) as tool:
             try:
+                time.sleep(ATTACH_SECONDS)
                 yield
             finally:
                 tool.send_signal(signal.SIGINT)
@@ -83,11 +87,12 @@ class GRPCLoads(Loads):
             "list": lambda: self.alone("list", keys=READ_KEYS),
             "put-1": lambda: self.alone("put"),
             "bystanders": self.beside_bystanders,
+            "watchers": self.watched,
             "put": lambda: self.together("put"),
+            "get": lambda: self.together("get", keys=READ_KEYS),
+            # These leave the most work behind, which would count for the next load.
             "put-256": lambda: self.together("put", clients=256),
             "transaction": lambda: self.together("transaction"),
-            "get": lambda: self.together("get", keys=READ_KEYS),
-            "watchers": self.watched,
         }
         # This also warms up both kinds of writes.
         self.run("transaction", self.ports, calls=READ_KEYS * 9 // 10 // PUTS_PER_TRANSACTION)

@@ -257,6 +257,10 @@ func (c *connection) receiveData(k *call, frame *http2.DataFrame) {
 	k.partial = append(k.partial, frame.Data()...)
 	for len(k.partial) >= prefixBytes {
 		end := prefixBytes + int(binary.BigEndian.Uint32(k.partial[1:]))
+		if end > cap(k.partial) {
+			// etcd sends a whole listing as one message.
+			k.partial = append(make([]byte, 0, end+frameBytesMax), k.partial...)
+		}
 		if end > len(k.partial) {
 			break
 		}
