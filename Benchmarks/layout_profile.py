@@ -78,7 +78,7 @@ def loads(cluster, scale):
             for side, (ports, caller) in sides.items())
 
     def watched_puts(count):
-        options = {"bucket": BARE_BUCKET, "prefix": "watched-", "patience": "10m", **cluster.keys}
+        options = {"bucket": BARE_BUCKET, "prefix": "watched-", "patience": "10m"}
         with Watchers(cluster.grpc_ports[1:], clients=10, changes=count, **options) as watchers:
             run_load(call_command("put", cluster.grpc_ports[1:], clients=1, calls=count, **options))
             watchers.wait_for_changes()
