@@ -15,6 +15,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-log", .upToNextMinor(from: "1.16.2")),
         .package(url: "https://github.com/apple/swift-metrics", .upToNextMinor(from: "2.13.0")),
         .package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2")),
+        // Only for the tests of `GRPCServer`, as an independent client.
         .package(url: "https://github.com/apple/swift-nio-http2", .upToNextMinor(from: "1.46.0")),
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.6")),
         .package(url: "https://github.com/apple/swift-protobuf", .upToNextMinor(from: "1.39.0"), traits: []),
@@ -144,19 +145,19 @@ let package = Package(
         module("Sources/Interfaces/AdminDocuments"),
         module("Sources/Interfaces/CConsolePages"),
         module("Sources/Interfaces/CInflate"),
+        .systemLibrary(name: "CNGHTTP2", path: "Sources/Interfaces/CNGHTTP2", providers: [.apt(["libnghttp2-dev"])]),
         module("Sources/Interfaces/Doctor", ["AdminDocuments"]),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
                 "AccessPolicy", "Authorization", "Encryption", "Engines", "Fairness", "GRPCServer", "HTTP1Server",
                 "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore",
-                "NIOHPACK",
                 "SwiftProtobuf",
             ]),
         module(
             "Sources/Interfaces/GRPCServer",
             [
-                "Fairness", "HTTP1Server", "RequestLog", "TextFormats", "Logging", "NIOCore", "NIOHPACK", "NIOHTTP2", "NIOSSL",
+                "CNGHTTP2", "Fairness", "HTTP1Server", "RequestLog", "TextFormats", "Logging", "NIOCore", "NIOSSL",
                 "SwiftProtobuf",
             ]),
         module(

@@ -10,6 +10,7 @@ let package = Package(
     dependencies: [.package(url: "https://github.com/apple/swift-nio", .upToNextMinor(from: "2.101.2"))],
     targets: [
         .systemLibrary(name: "CLibXML2", providers: [.apt(["libxml2-dev"])]),
+        .systemLibrary(name: "CNGHTTP2", providers: [.apt(["libnghttp2-dev"])]),
         .target(name: "AccessPolicy", dependencies: ["TextFormats"]),
         .target(name: "Addresses", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "Crypto"),
@@ -25,7 +26,7 @@ let package = Package(
         .target(name: "Fairness", dependencies: ["RequestLog", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "FileAccess"),
         .target(name: "FileAccessTestKit", dependencies: ["FileAccess"]),
-        .target(name: "GRPCServer", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
+        .target(name: "GRPCServer", dependencies: ["CNGHTTP2", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "IAM", dependencies: ["AccessPolicy", "TextFormats"]),
         .target(name: "Raft"),
         .target(name: "RaftStorage", dependencies: ["Checksum", "FileAccess", "Raft"]),
@@ -85,6 +86,7 @@ let package = Package(
         .executableTarget(name: "fuzz-admin-request", dependencies: ["Addresses", "AdminDocuments"]),
         .executableTarget(
             name: "fuzz-grpc-messages", dependencies: ["GRPCServer", .product(name: "NIOCore", package: "swift-nio")]),
+        .executableTarget(name: "fuzz-http2", dependencies: ["GRPCServer", .product(name: "NIOCore", package: "swift-nio")]),
         .executableTarget(name: "fuzz-iam", dependencies: ["AccessPolicy", "IAM"]),
         .executableTarget(name: "fuzz-log-reader", dependencies: ["FileAccess", "FileAccessTestKit", "Raft", "RaftStorage"]),
         .executableTarget(name: "fuzz-policy", dependencies: ["AccessPolicy"]),

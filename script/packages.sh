@@ -43,7 +43,7 @@ install_with_apt() {
 
 # What the Swift toolchain needs to compile and link this package.
 # shellcheck disable=SC2034  # Used by the scripts that source this file.
-build_packages=(lib{rocksdb,jemalloc,xxhash,bz2,lz4,snappy,zstd,c6}-dev zlib1g-dev binutils git)
+build_packages=(lib{rocksdb,jemalloc,nghttp2,xxhash,bz2,lz4,snappy,zstd,c6}-dev zlib1g-dev binutils git)
 # These names differ between releases. g++ brings the matching libstdc++.
 if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then build_packages+=(libxml2 libstdc++-12-dev); else build_packages+=(g++); fi
 

@@ -14,7 +14,7 @@ require_without_apt() {
     local -A headers=(
         [g++]=version [libbz2-dev]=bzlib.h [libc6-dev]=stdio.h [libjemalloc-dev]=jemalloc/jemalloc.h [liblz4-dev]=lz4.h
         [libsnappy-dev]=snappy-c.h [libstdc++-12-dev]=version [liburing-dev]=liburing.h [libxxhash-dev]=xxhash.h
-        [libzstd-dev]=zstd.h [zlib1g-dev]=zlib.h
+        [libnghttp2-dev]=nghttp2/nghttp2.h [libzstd-dev]=zstd.h [zlib1g-dev]=zlib.h
     )
     local -A commands=([binutils]=readelf [bolt-19]=llvm-bolt-19 [dpkg-dev]=dpkg-shlibdeps [git]=git [python3]=python3)
     for package in "$@"; do

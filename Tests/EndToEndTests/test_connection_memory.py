@@ -122,14 +122,14 @@ def test_input_is_dropped_while_tls_closes(start):
     assert max(sizes) < 20 * MIB
 
 
-def test_only_a_few_unknown_settings_are_accepted(start):
+def test_a_frame_may_have_only_a_few_settings(start):
     def settings(names):
         return frame(SETTINGS, 0, 0, b"".join(name.to_bytes(2) + bytes(4) for name in names))
 
     with Connection(start()) as connection:
         connection.send(settings(range(100, 140)) * 3)
         connection.ping()
-        connection.send(settings(range(140, 180)) + frame(PING, 0, 0, bytes(8)))
+        connection.send(settings(range(100, 165)) + frame(PING, 0, 0, bytes(8)))
         enhance_your_calm = 11
         assert int.from_bytes(connection.expect(GOAWAY, 0, 0)[4:]) == enhance_your_calm
 

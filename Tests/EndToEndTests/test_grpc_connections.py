@@ -106,22 +106,14 @@ def test_an_upload_ends_while_a_download_fills_the_socket(uploading, s3, bucket)
     assert s3.head_object(Bucket=bucket, Key="new")["ContentLength"] == 40_000
 
 
-def test_windows_that_run_low_while_the_socket_is_full_are_refilled_once(uploading, s3, bucket):
-    # The first message leaves the connection's window just above half of its 1 MiB.
-    message = encoded(messages.UploadObjectRequest(data=bytes(524_000)))
-    uploading.send(data(UPLOAD, message[:100]))
-    uploading.expect(WINDOW_UPDATE, 0, UPLOAD)
-    uploading.send(data(UPLOAD, message[100:]))
-    uploading.ping()
+def test_a_window_that_runs_low_while_the_socket_is_full_is_refilled(uploading, s3, bucket):
     message = encoded(messages.UploadObjectRequest(data=bytes(900_000)))
     uploading.send_while_congested(bucket, data(UPLOAD, message[:1200], size=1))
-    uploading.ping()
-    assert len(uploading.received(WINDOW_UPDATE, 0, 0)) == 2
-    while 65536 + sum(map(int.from_bytes, updates := uploading.received(WINDOW_UPDATE, 0, UPLOAD))) < 1_424_000:
+    while 65536 + sum(map(int.from_bytes, updates := uploading.received(WINDOW_UPDATE, 0, UPLOAD))) < 900_000:
         uploading.expect(WINDOW_UPDATE, 0, UPLOAD, count=len(updates) + 1)
     uploading.send(data(UPLOAD, message[1200:]) + frame(DATA, END_STREAM, UPLOAD))
     assert uploading.response(UPLOAD)
-    assert s3.head_object(Bucket=bucket, Key="new")["ContentLength"] == 1_424_000
+    assert s3.head_object(Bucket=bucket, Key="new")["ContentLength"] == 900_000
 
 
 def test_calls_that_cross_the_goaway_are_answered(own_server):

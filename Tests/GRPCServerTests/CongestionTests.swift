@@ -2,7 +2,6 @@ import GRPCServer
 import HTTP1Server
 import Logging
 import NIOCore
-import NIOHTTP2
 import NIOPosix
 import NIOSSL
 import SwiftProtobuf
@@ -40,17 +39,16 @@ private final class AcceptedChannel: Sendable {
     let channel = Mutex<(any Channel)?>(nil)
     let writability = Mutex<[Bool]>([])
 
-    /// Fills and drains the channel below `NIOHTTP2Handler`, which sees no flush.
+    /// Fills and drains the channel behind the back of the connection's handler.
     func whileUnwritable(_ body: () -> Void) {
-        guard let channel = channel.withLock({ $0 }),
-            let below = try? channel.pipeline.syncOperations.context(handlerType: NIOHTTP2Handler.self)
-        else { return body() }
+        guard let channel = channel.withLock({ $0 }) else { return body() }
         try? channel.syncOptions?.setOption(.writeBufferWaterMark, value: .init(low: 512, high: 1024))
         // A frame of an unknown type, which the client ignores.
-        below.write(NIOAny(ByteBuffer(bytes: [0, 8, 0, 0xEE] + [UInt8](repeating: 0, count: 5 + 2048))), promise: nil)
+        let below = try? channel.pipeline.syncOperations.context(handlerType: OutputPacker.self)
+        below?.write(NIOAny(ByteBuffer(bytes: [0, 8, 0, 0xEE] + [UInt8](repeating: 0, count: 5 + 2048))), promise: nil)
         writability.withLock { $0.append(channel.isWritable) }
         body()
-        below.flush()
+        below?.flush()
         writability.withLock { $0.append(channel.isWritable) }
     }
 }

@@ -63,7 +63,9 @@ import Testing
         }
     }
 
-    @Test("Floods end their connection, and others go on", arguments: [("PING", 3000), ("RST_STREAM", 3000), ("headers", 1)])
+    @Test(
+        "Floods end their connection, and others go on",
+        arguments: [("PING", 3000), ("RST_STREAM", 3000), ("DATA", 3000), ("headers", 1)])
     func floods(kind: String, count: Int) async throws {
         try await withServer({
             $0.limits.headersByteCountMax = 4000
@@ -71,10 +73,12 @@ import Testing
         }) { server, port in
             let (client, other) = (try await TestClient(port: port), try await TestClient(port: port))
             #expect(try await client.call("/test.Test/Echo", "x").texts == ["x"])
+            let open = client.open("/test.Test/Echo")
             for _ in 0..<count {
                 switch kind {
                 case "PING": client.write(.ping(HTTP2PingData(withInteger: 7), ack: false))
                 case "RST_STREAM": client.write(.rstStream(.cancel), on: client.open("/test.Test/Echo"))
+                case "DATA": client.send(ByteBuffer(), on: open)
                 default: _ = client.open("/test.Test/Echo", headers: ["x": String(repeating: "y", count: 10_000)])
                 }
             }

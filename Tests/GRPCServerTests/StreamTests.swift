@@ -1,4 +1,5 @@
 import GRPCServer
+import HTTP1Server
 import NIOCore
 import NIOHTTP2
 import NIOPosix
@@ -135,6 +136,30 @@ import Testing
             #expect(ContinuousClock.now - start > .milliseconds(90))
             client.send(ByteBuffer(), on: id, endStream: true)
             #expect(try await client.answer(to: id).texts == ["\(sent)"])
+            try await client.close()
+        }
+    }
+
+    @Test(
+        "An upload's window grows as far as its account has room",
+        arguments: [(256 << 20, (7 << 20)...(9 << 20)), (12 << 20, (1 << 20)...(5 << 19)), (1 << 20, 0...(1 << 19))])
+    func uploadWindow(budgetByteCount: Int, expected: ClosedRange<Int>) async throws {
+        let count = Counter()
+        let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in
+            while try await requests.next() != nil { count.increment() }
+            return Text()
+        }
+        try await withServer({ $0.limits.budget = HTTPBufferBudget(byteCountMax: budgetByteCount) }, ["Upload": method]) {
+            _, port in
+            let client = try await TestClient(port: port)
+            let id = client.open("/test.Test/Upload")
+            let message = try TestClient.framed(String(repeating: "x", count: 200_000))
+            for _ in 0..<30 { client.send(message, on: id) }
+            try await waitUntil { count.count == 30 }
+            _ = try await client.call("/test.Test/Echo")
+            #expect(expected.contains((64 << 10) + (client.answers[id]?.grantedByteCount ?? 0) - 30 * message.readableBytes))
+            client.send(ByteBuffer(), on: id, endStream: true)
+            #expect(await client.answer(to: id).status == 0)
             try await client.close()
         }
     }

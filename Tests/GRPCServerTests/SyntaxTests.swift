@@ -1,6 +1,5 @@
 import GRPCServer
 import NIOCore
-import NIOHPACK
 import Testing
 
 @Suite struct SyntaxTests {
@@ -48,24 +47,24 @@ import Testing
         #expect(try #require(capacities.max()) <= 16 << 10)
     }
 
-    @Test("Frames end in the same places however their bytes are cut", arguments: [1, 2, 7, 9, 100, 1000])
-    func frameEnds(byteCount: Int) {
-        var bytes = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
-        // SETTINGS; HEADERS with two CONTINUATION frames; DATA; HEADERS alone.
-        let frames: [(type: UInt8, flags: UInt8, length: Int)] = [
-            (4, 0, 0), (1, 0, 3), (9, 0, 0), (9, 4, 2), (0, 0, 300), (1, 4, 1),
-        ]
-        for (type, flags, length) in frames {
-            bytes += [0, UInt8(length >> 8), UInt8(length & 255), type, flags, 0, 0, 0, 1]
-            bytes += [UInt8](repeating: 9, count: length)
+    @Test("Messages that pile up come out whole, each in a buffer of about its size", arguments: [10, 70_000, 300_000])
+    func backlog(length: Int) throws {
+        var (decoder, bytes) = (GRPCMessageDecoder(messageByteCountMax: 1 << 20), ByteBuffer())
+        let count = min(20_000, 4_000_000 / length)
+        for number in 0..<count {
+            bytes.writeMultipleIntegers(UInt8(0), UInt32(length))
+            bytes.writeRepeatingByte(UInt8(truncatingIfNeeded: number), count: length)
         }
-        var ends = HTTP2FrameEnds()
-        for start in stride(from: 0, to: bytes.count, by: byteCount) {
-            let piece = Array(bytes[start..<min(start + byteCount, bytes.count)])
-            let found = ends.last(in: piece.span).map { start + $0 }
-            let expected = [24, 33, 65, 374, 384].last { $0 > start && $0 <= start + piece.count }
-            #expect(found == expected)
+        while bytes.readableBytes > 0 {
+            decoder.feed(bytes.readSlice(length: min(16_000, bytes.readableBytes)) ?? ByteBuffer())
         }
+        for number in 0..<count {
+            try #require(decoder.unreadByteCount == (count - number) * (length + 5))
+            let message = try #require(try decoder.next())
+            try #require(message == ByteBuffer(repeating: UInt8(truncatingIfNeeded: number), count: length))
+            try #require(message.storageCapacity <= max(256 << 10, 4 * length))
+        }
+        #expect(try decoder.next() == nil)
     }
 
     @Test(
@@ -86,10 +85,10 @@ import Testing
             ("", nil), ("S", nil), ("123456789u", nil), ("1s", nil), ("-1S", nil), ("1 S", nil), ("1.5S", nil), ("٣S", nil),
         ] as [(String, Int64?)])
     func timeouts(text: String, nanoseconds: Int64?) {
-        let headers: HPACKHeaders = [
-            ":method": "POST", ":path": "/a/B", "content-type": "application/grpc", "grpc-timeout": text,
-        ]
-        #expect((try? GRPCRequestHead(headers))?.timeout?.nanoseconds == nanoseconds)
+        var reader = GRPCHeaderReader()
+        let head = reader.read([("grpc-timeout", text)])
+        #expect(head?.timeout?.nanoseconds == nanoseconds)
+        #expect(head?.refusal == (nanoseconds == nil ? .badTimeout : nil))
     }
 
     @Test("Binary headers are base64, with and without padding")

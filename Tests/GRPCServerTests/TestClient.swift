@@ -23,6 +23,8 @@ final class TestClient {
         var body = ByteBuffer()
         var reset: HTTP2ErrorCode?
         var isComplete = false
+        /// The sum of the stream's WINDOW_UPDATE frames.
+        var grantedByteCount = 0
 
         var status: Int? { trailers.first(name: "grpc-status").flatMap { Int($0) } }
         var message: String? { trailers.first(name: "grpc-message") }
@@ -141,6 +143,7 @@ final class TestClient {
         case .rstStream(let code):
             answers[frame.streamID]?.reset = code
             answers[frame.streamID]?.isComplete = true
+        case .windowUpdate(let byteCount): answers[frame.streamID]?.grantedByteCount += byteCount
         case .goAway(_, let code, _): goAway = code
         case .ping(_, ack: false): pingCount += 1
         default: break

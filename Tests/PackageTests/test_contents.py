@@ -140,7 +140,7 @@ def test_every_dependency_has_its_version_and_licence(deb, tarball, image, scrat
     pins = {pin["identity"]: pin["state"]["version"] for pin in json.loads((ROOT / "Package.resolved").read_text())["pins"]}
     for folder in tarball, deb / "usr/share/doc/rustfs-metadata", scratch / "image/usr/share/doc/rustfs-metadata":
         versions = dict(line.split("\t")[:2] for line in (folder / "dependencies.tsv").read_text().lower().splitlines())
-        assert pins.items() <= versions.items() and {"swift", "libjemalloc2"} <= versions.keys()
+        assert pins.items() <= versions.items() and {"swift", "libjemalloc2", "libnghttp2-14"} <= versions.keys()
         assert len({"librocksdb-dev", "rocksdb"} & versions.keys()) == 1
         licences = (folder / "copyright").read_text().lower()
         for name, version in versions.items():

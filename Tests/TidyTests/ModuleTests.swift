@@ -117,7 +117,7 @@ struct ModuleTests {
         // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
         // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB.
         let untested: Set = [
-            "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CRocksDB",
+            "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CNGHTTP2", "CRocksDB",
             "CRocksDBExtensions",
             "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin", "rustfs-metadata", "rustfs-simulate",
         ]

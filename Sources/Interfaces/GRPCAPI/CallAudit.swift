@@ -1,7 +1,6 @@
 import Authorization
 import GRPCServer
 import Logging
-import NIOHPACK
 import RequestLog
 
 /// When a call leaves an audit line. It must if it changes rights, weakens a protection or destroys more than one object.

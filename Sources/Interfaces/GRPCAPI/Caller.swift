@@ -4,7 +4,6 @@ import GRPCServer
 import HTTP1Server
 import Logging
 import MetadataState
-import NIOHPACK
 import RequestLog
 import SharedOperations
 import SwiftProtobuf

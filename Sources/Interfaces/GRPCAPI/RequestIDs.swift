@@ -4,7 +4,6 @@ import Engines
 import Fairness
 import GRPCServer
 import MetadataState
-import NIOHPACK
 import SwiftProtobuf
 
 /// Makes a write with a request id take effect once, at whichever nodes its client retries it. See `RequestRecord`.

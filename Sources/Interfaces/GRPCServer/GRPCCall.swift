@@ -1,7 +1,6 @@
 import Fairness
 import HTTP1Server
 import NIOCore
-import NIOHTTP2
 
 /// One call, from its first headers until its stream is closed and its handler has ended.
 ///
@@ -39,8 +38,8 @@ final class GRPCCall: @unchecked Sendable {
     /// The only message, while the end of the stream is awaited.
     var message: ByteBuffer?
     var hasInputEnded = false
-    /// What the client may still send; nil: not known yet.
-    var inputWindow: Int?
+    /// By how much an upload's window has grown.
+    var aheadByteCount = 0 { didSet { share.messages.hold(aheadByteCount - oldValue) } }
     /// Of messages that are longer than the stream's window: the one that the handler has, and the next.
     var reservedByteCount = 0 { didSet { share.messages.hold(reservedByteCount - oldValue) } }
     /// The part of that for the handler's message.
@@ -50,12 +49,14 @@ final class GRPCCall: @unchecked Sendable {
     // MARK: To the client
 
     var hasHeaders = false
-    /// Messages that are written together soon.
+    /// The messages that are leaving.
     var output = ByteBuffer()
-    /// With those of `output`.
+    /// Those written meanwhile. They have their own buffer, so that the other is freed when it has left.
+    var laterOutput = ByteBuffer()
+    /// The last headers, while they wait behind messages.
+    var trailers: [HTTP2Field]?
+    /// Of both buffers.
     var unsentByteCount = 0 { didSet { countBuffers() } }
-    /// Each waiting frame takes memory of its own, so small messages are joined while earlier ones wait for the client.
-    var holdsOutputBack: Bool { output.readableBytes < min(unsentByteCount, 4 << 10) }
     /// When some of them left last, or the first came.
     var lastSent = NIODeadline.uptimeNanoseconds(0)
 
@@ -78,7 +79,7 @@ final class GRPCCall: @unchecked Sendable {
     /// The decoded messages of a stream that `openByteCount` covers.
     var countedMessageByteCount = 0
     /// Of a unary call: what making its response may take, and then the response, which stays in memory until all of it has left.
-    /// Of a stream: its largest output since all had left, for the same reason.
+    /// Of a stream: the messages that are leaving, for the same reason.
     var answerByteCount = 0 { didSet { countBuffers() } }
     var isQueued = false
     private var bufferByteCount = 0
@@ -98,7 +99,7 @@ final class GRPCCall: @unchecked Sendable {
     /// A handler may drop its promise.
     deinit {
         share.buffers.hold(-bufferByteCount)
-        share.messages.hold(-reservedByteCount)
+        share.messages.hold(-reservedByteCount - aheadByteCount)
         share.calls.hold(-openByteCount)
     }
 

@@ -2,13 +2,11 @@ import Fairness
 import HTTP1Server
 import Logging
 import NIOCore
-import NIOHPACK
-import NIOHTTP2
 import RequestLog
 
 extension GRPCConnection {
-    private static let headers: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
-    private static let trailers: HPACKHeaders = ["grpc-status": "0"]
+    private static let headers = [HTTP2Field(":status", "200"), HTTP2Field("content-type", "application/grpc")]
+    private static let trailers = [HTTP2Field("grpc-status", "0")]
 
     // MARK: Handlers
 
@@ -115,22 +113,19 @@ extension GRPCConnection {
 
     // MARK: Responses
 
-    private func withID(of call: GRPCCall, _ fields: HPACKHeaders) -> HPACKHeaders {
-        var fields = fields
-        fields.add(name: RequestNotes.idHeader, value: call.context.notes.id, indexing: .nonIndexable)
-        return fields
+    private func withID(of call: GRPCCall, _ fields: [HTTP2Field]) -> [HTTP2Field] {
+        fields + [HTTP2Field("x-amz-request-id", call.context.notes.id, repeats: false)]
     }
 
-    private func addLevel(of call: GRPCCall, to trailers: inout HPACKHeaders) {
+    private func addLevel(of call: GRPCCall, to trailers: inout [HTTP2Field]) {
         guard let level = call.context.notes.withFacts({ $0.level }) else { return }
-        trailers.add(name: AnsweredLevel.header, value: level.answer(), indexing: .nonIndexable)
+        trailers.append(HTTP2Field("x-rustfs-consistency", level.answer()))
     }
 
-    private func writeHeaders(of call: GRPCCall) {
-        // The client of a streamed response may leave before the trailers.
-        write(.headers(.init(headers: call.hasHeaders ? withID(of: call, Self.headers) : Self.headers)), on: call.id)
-        // When the socket takes more, `NIOHTTP2Handler` lets DATA overtake queued headers that have not been flushed.
-        if unwritableSince != nil { context?.flush() }
+    /// The last headers follow the call's messages.
+    private func send(trailers: [HTTP2Field], of call: GRPCCall) {
+        if call.unsentByteCount == 0 { session.send(trailers, isLast: true, on: call.id) } else { call.trailers = trailers }
+        flushSoon()
     }
 
     private func respond(to call: GRPCCall, _ message: GRPCEncodedMessage) {
@@ -139,21 +134,18 @@ extension GRPCConnection {
         server.counters.countCall(.ok)
         call.outcome.answer(nil)
         call.answerByteCount = message.bytes.readableBytes
-        count(message, unsentOf: call)
-        writeHeaders(of: call)
-        write(.data(.init(data: .byteBuffer(message.bytes))), on: call.id)
+        session.send(Self.headers, isLast: false, on: call.id)
+        queue(message, of: call)
         // HPACK has to encode each id anew, which is wasted on one that appears in no log.
         var trailers = call.context.notes.isRecorded ? withID(of: call, Self.trailers) : Self.trailers
         addLevel(of: call, to: &trailers)
-        write(.headers(.init(headers: trailers, endStream: true)), on: call.id)
-        flushSoon()
+        send(trailers: trailers, of: call)
     }
 
     /// Writes the last headers, unless they are written.
     /// - Parameter status: nil: the call ended well.
     func end(_ call: GRPCCall, _ status: GRPCStatus?) {
         guard call.phase != .ended else { return }
-        writeOutput(of: call)
         call.phase = .ended
         server.counters.countCall(status?.code ?? .ok)
         call.outcome.answer(status)
@@ -162,29 +154,26 @@ extension GRPCConnection {
         if status == nil || status?.code == .notFound { addLevel(of: call, to: &trailers) }
         if !call.hasHeaders {
             if status == nil {
-                writeHeaders(of: call)
+                session.send(Self.headers, isLast: false, on: call.id)
             } else {
-                if status?.code == .unimplemented { trailers.add(name: "grpc-accept-encoding", value: "identity") }
-                let own = trailers
-                trailers = Self.headers
-                trailers.add(contentsOf: own)
+                if status?.code == .unimplemented { trailers.append(HTTP2Field("grpc-accept-encoding", "identity")) }
+                trailers = Self.headers + trailers
             }
         }
-        write(.headers(.init(headers: withID(of: call, trailers), endStream: true)), on: call.id)
-        flushSoon()
+        send(trailers: withID(of: call, trailers), of: call)
         call.stopWaiting()
         call.task?.cancel()
     }
 
     func refuse(_ call: GRPCCall, _ refusal: GRPCRequestHead.Refusal) {
         switch refusal {
-        case .grpc(let status): end(call, status)
-        case .http(let status):
+        case .badTimeout: end(call, GRPCStatus(.internal, "grpc-timeout must be 1 to 8 digits and a unit."))
+        case .notPOST, .notGRPC:
+            let status = refusal == .notPOST ? 405 : 415
             call.phase = .ended
             server.counters.countCall(.unknown)
-            (call.outcome.httpStatus, call.outcome.error) = (Int(status) ?? 400, "NotGRPC")
-            write(.headers(.init(headers: withID(of: call, [":status": status]), endStream: true)), on: call.id)
-            flushSoon()
+            (call.outcome.httpStatus, call.outcome.error) = (status, "NotGRPC")
+            send(trailers: withID(of: call, [HTTP2Field(":status", "\(status)")]), of: call)
         }
     }
 
@@ -195,8 +184,10 @@ extension GRPCConnection {
         call.outcome.sentByteCount -= call.unsentByteCount
         call.outcome.isBrokenOff = call.phase != .ended || call.unsentByteCount > 0
         if let answered = call.outcome.answered, !call.isHandlerAtWork { call.context.notes.waited(.sending, since: answered) }
-        unsentByteCount -= call.unsentByteCount
-        call.unsentByteCount = 0
+        if call.unsentByteCount > 0 {
+            unsentByteCount -= call.unsentByteCount
+            (call.unsentByteCount, call.output, call.laterOutput) = (0, ByteBuffer(), ByteBuffer())
+        }
         if call.phase != .ended {
             call.phase = .ended
             server.counters.countCall(.cancelled)
@@ -212,13 +203,12 @@ extension GRPCConnection {
     /// - Returns: nil when the writer is to wait (`awaitRoom`).
     func write(_ message: GRPCEncodedMessage, to call: GRPCCall) -> Result<Void, GRPCStatus>? {
         guard call.phase == .running else { return .failure(.cancelled) }
-        count(message, unsentOf: call)
-        if call.output.readableBytes == 0 {
-            call.output = message.bytes
-            callsWithOutput.append(call)
-        } else {
-            call.output.writeImmutableBuffer(message.bytes)
+        if !call.hasHeaders {
+            call.hasHeaders = true
+            // The client of a streamed response may leave before the trailers.
+            session.send(withID(of: call, Self.headers), isLast: false, on: call.id)
         }
+        queue(message, of: call)
         flushSoon()
         return call.mayWrite(below: server.limits.streamUnsentByteCountMax) ? .success(()) : nil
     }
@@ -237,22 +227,47 @@ extension GRPCConnection {
         }
     }
 
-    /// Messages that were written in one turn of the loop, in one frame.
-    func writeOutput(of call: GRPCCall) {
-        guard call.output.readableBytes > 0, call.phase == .running else { return }
-        if !call.hasHeaders {
-            call.hasHeaders = true
-            writeHeaders(of: call)
+    // MARK: Messages on their way out
+
+    private func queue(_ message: GRPCEncodedMessage, of call: GRPCCall) {
+        let byteCount = message.bytes.readableBytes
+        if call.unsentByteCount == 0 {
+            call.lastSent = loop.now
+            session.sendData(on: call.id)
         }
-        call.answerByteCount = max(call.answerByteCount, call.output.readableBytes)
-        write(.data(.init(data: .byteBuffer(exchange(&call.output, with: ByteBuffer())))), on: call.id)
+        if call.laterOutput.readableBytes == 0 {
+            call.laterOutput = message.bytes
+        } else {
+            call.laterOutput.writeImmutableBuffer(message.bytes)
+        }
+        call.outcome.sentByteCount += byteCount
+        call.unsentByteCount += byteCount
+        unsentByteCount += byteCount
     }
 
-    private func count(_ message: GRPCEncodedMessage, unsentOf call: GRPCCall) {
-        if call.unsentByteCount == 0 { call.lastSent = loop.now }
-        call.outcome.sentByteCount += message.bytes.readableBytes
-        call.unsentByteCount += message.bytes.readableBytes
-        unsentByteCount += message.bytes.readableBytes
+    func takeData(of id: HTTP2StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool) {
+        guard let call = calls[id] else { return (ByteBuffer(), true) }
+        if call.output.readableBytes == 0 {
+            call.output = exchange(&call.laterOutput, with: ByteBuffer())
+            if call.hasHeaders { call.answerByteCount = call.output.readableBytes }
+        }
+        let bytes: ByteBuffer
+        if call.output.readableBytes > byteCountMax, let part = call.output.readSlice(length: byteCountMax) {
+            bytes = part
+        } else {
+            bytes = exchange(&call.output, with: ByteBuffer())
+            if call.hasHeaders { call.answerByteCount = 0 }
+        }
+        call.unsentByteCount -= bytes.readableBytes
+        unsentByteCount -= bytes.readableBytes
+        call.lastSent = loop.now
+        if let writer = call.writer, call.mayWrite(below: server.limits.streamUnsentByteCountMax / 2) {
+            call.writer = nil
+            server.resume(writer)
+        }
+        guard call.unsentByteCount == 0 else { return (bytes, false) }
+        if let trailers = call.trailers.take() { session.send(trailers, isLast: true, on: id) }
+        return (bytes, true)
     }
 
     // MARK: Deadlines

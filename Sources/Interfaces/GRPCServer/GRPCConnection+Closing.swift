@@ -1,12 +1,8 @@
 import Fairness
 import HTTP1Server
 import NIOCore
-import NIOHTTP2
 
 extension GRPCConnection {
-    private static let farewell = HTTP2PingData(withInteger: 1)
-    private static let signOfLife = HTTP2PingData(withInteger: 2)
-
     /// Tells the client to leave. It may have begun calls that have not arrived: they are answered, too, until it has answered the PING behind
     /// the GOAWAY (RFC 9113, section 6.8).
     func leave() {
@@ -15,22 +11,11 @@ extension GRPCConnection {
         case .open:
             phase = .leaving
             deadline = loop.deadline(after: server.timeouts.leaving)
-            writeFirstGoAway()
-            write(.ping(Self.farewell, ack: false))
+            session.announceClosing()
             flushSoon()
             endEndlessCalls()
         case .leaving, .left, .closed: break
         }
-    }
-
-    /// Bypasses `NIOHTTP2Handler`. After any GOAWAY that it knows of, a new call would fail the whole connection.
-    private func writeFirstGoAway() {
-        let (length, type, flags, stream): (UInt32, UInt32, UInt8, UInt32) = (8, 7, 0, 0)
-        var frame = ByteBuffer()
-        frame.writeMultipleIntegers(length << 8 | type, flags, stream)
-        frame.writeMultipleIntegers(Int32(HTTP2StreamID.maxID), UInt32(HTTP2ErrorCode.noError.networkCode))
-        let below = try? context?.pipeline.syncOperations.context(handlerType: NIOHTTP2Handler.self)
-        below?.writeAndFlush(NIOAny(frame), promise: nil)
     }
 
     private func endEndlessCalls() {
@@ -39,8 +24,8 @@ extension GRPCConnection {
 
     func sendAway() { if phase == .open { leave() } }
 
-    func receiveAnswer(to ping: HTTP2PingData) {
-        guard ping == Self.farewell, phase == .leaving else { return }
+    func receiveFarewell() {
+        guard phase == .leaving else { return }
         endEndlessCalls()
         hasHeardFarewell = true
         if calls.isEmpty { sayGoodbye() }
@@ -60,26 +45,29 @@ extension GRPCConnection {
     /// The client closes the connection. If the server did, the client could lose the last response to a reset (RFC 9112, section 9.6).
     private func sayGoodbye() {
         phase = .left
-        aligner.isClosing = true
+        isDroppingInput = true
         deadline = loop.deadline(after: server.timeouts.linger)
-        write(.goAway(lastStreamID: lastCallID, errorCode: .noError, opaqueData: nil))
+        session.goAway(after: lastCallID)
         flushSoon()
     }
 
-    func leaveAtOnce(_ code: HTTP2ErrorCode = .noError) {
-        if phase == .open { write(.goAway(lastStreamID: lastCallID, errorCode: code, opaqueData: nil)) }
-        context?.flush()
+    func leaveAtOnce() {
+        flush()
+        if phase == .open {
+            session.close(.noError)
+            flush()
+        }
         closeNow()
     }
 
     func closeNow() {
-        aligner.isClosing = true
+        isDroppingInput = true
         context?.close(promise: nil)
     }
 
     func cutOff() {
         for call in Array(calls.values) { end(call, call.phase == .receiving ? .stopping : .interrupted) }
-        context?.flush()
+        flush()
         closeNow()
     }
 
@@ -99,7 +87,7 @@ extension GRPCConnection {
             guard !isAwaitingLife else { return closeForTimeout() }
             isAwaitingLife = true
             lastInput = now
-            write(.ping(Self.signOfLife, ack: false))
+            session.askForSignOfLife()
             flushSoon()
         }
         for call in Array(calls.values) {
@@ -116,7 +104,7 @@ extension GRPCConnection {
             }
             if call.unsentByteCount > 0, now - call.lastSent >= TimeAmount(timeouts.send) {
                 loop.counters.timeouts.increment()
-                write(.rstStream(.cancel), on: call.id)
+                session.reset(call.id, .cancel)
                 flushSoon()
             }
         }
@@ -126,9 +114,8 @@ extension GRPCConnection {
     private func checkTimeout(ofUpload call: GRPCCall, now: NIODeadline) {
         if call.reader == nil || isAwaitingRoom(call) { call.start = now }
         guard now - call.start >= TimeAmount(server.timeouts.message) else { return }
-        if call.share.transfers.hasRoom(for: .piece), call.reservedByteCount == 0 || call.share.messages.hasRoom(for: .piece) {
-            return
-        }
+        let holdsMessages = call.reservedByteCount + call.aheadByteCount > 0
+        if call.share.transfers.hasRoom(for: .piece), !holdsMessages || call.share.messages.hasRoom(for: .piece) { return }
         loop.counters.timeouts.increment()
         end(call, GRPCStatus(.deadlineExceeded, "The upload sent nothing for too long, and its memory is needed."))
     }

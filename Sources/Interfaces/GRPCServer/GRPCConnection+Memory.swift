@@ -1,7 +1,6 @@
 import Fairness
 import HTTP1Server
 import NIOCore
-import NIOHPACK
 import RequestLog
 
 /// Counts calls against the shares of their accounts. See docs/internals/memory.md.
@@ -9,12 +8,12 @@ extension GRPCConnection {
     /// The share of a new call. Callers that are not known have one together.
     /// - Returns: also whether the account may have this connection.
     func share(for method: GRPCMethod?, _ context: GRPCContext) -> (share: AccountShare, isAssigned: Bool) {
-        let authorization = context.headers.first(name: "authorization")
-        if let lastCaller, lastCaller.authorization == authorization { return (lastCaller.share, true) }
-        guard let authorization, let account = method?.account?(context) else { return (place.client.share(of: ""), true) }
+        let credentials = context.headers.credentials
+        if let lastCaller, lastCaller.credentials === credentials { return (lastCaller.share, true) }
+        guard let credentials, let account = method?.account?(context) else { return (place.client.share(of: ""), true) }
         let share = place.client.share(of: account)
         guard place.assign(to: account) else { return (share, false) }
-        lastCaller = (authorization, share)
+        lastCaller = (credentials, share)
         return (share, true)
     }
 
@@ -92,6 +91,7 @@ extension GRPCConnection {
     /// The stream is closed and the handler has ended.
     func retire(_ call: GRPCCall) {
         release(call.reservedByteCount, of: call)
+        if call.aheadByteCount > 0 { moveAhead(call, by: -call.aheadByteCount) }
         call.openByteCount = 0
         call.answerByteCount = 0
         call.memory?.release()

@@ -1,16 +1,15 @@
 import NIOCore
-import NIOHPACK
 import RequestLog
 
 /// Makes one record of each call, for the access log, traces and the log of slow requests.
 extension GRPCConnection {
-    func makeContext(_ headers: HPACKHeaders, deadline: NIODeadline?) -> GRPCContext {
+    func makeContext(_ headers: GRPCHeaders, deadline: NIODeadline?) -> GRPCContext {
         GRPCContext(headers: headers, deadline: deadline, peer: identifiedPeer(), notes: RequestNotes(hub: server.requests))
     }
 
-    func recordRefusedStream(_ headers: HPACKHeaders) {
+    func recordRefusedStream(_ headers: GRPCHeaders) {
         guard server.requests.wants(nanoseconds: 0) else { return }
-        let method = server.methods[headers.first(name: ":path") ?? ""]
+        let method = server.methods[headers.path]
         record(GRPCOutcome(httpStatus: 503, error: "REFUSED_STREAM"), of: method, makeContext(headers, deadline: nil))
     }
 

@@ -1,12 +1,11 @@
 package import HTTP1Server
 package import NIOCore
-package import NIOHPACK
 package import RequestLog
 
 /// What a handler may know of its call besides the message.
 package struct GRPCContext: Sendable {
     /// All that the client sent, `:path` and `user-agent` too. Names are in lower case.
-    package let headers: HPACKHeaders
+    package let headers: GRPCHeaders
     /// When the client stops waiting. The server answers then by itself, and cancels the handler's task.
     package let deadline: NIODeadline?
     package let peer: GRPCPeer

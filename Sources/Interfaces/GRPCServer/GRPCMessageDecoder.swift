@@ -5,22 +5,43 @@ package import NIOCore
 package struct GRPCMessageDecoder {
     package static let prefixByteCount = 5
 
+    private static let blockByteCount = 64 << 10
+
     private let messageByteCountMax: Int
     private var bytes = ByteBuffer()
+    /// What came while `bytes` was long and held a whole message. In one buffer, the megabytes of a wide window would be copied again
+    /// and again.
+    private var blocks: [ByteBuffer] = []
+    private var blocksByteCount = 0
 
     package init(messageByteCountMax: Int) {
         self.messageByteCountMax = messageByteCountMax
     }
 
-    package var unreadByteCount: Int { bytes.readableBytes }
+    package var unreadByteCount: Int { bytes.readableBytes + blocksByteCount }
 
     /// With its prefix, that of the next message; nil: its prefix is not here yet.
     package var nextByteCount: Int? {
         bytes.getInteger(at: bytes.readerIndex + 1, as: UInt32.self).map { Int($0) + Self.prefixByteCount }
     }
 
+    private var isFull: Bool { bytes.readableBytes >= max(Self.blockByteCount, nextByteCount ?? 0) }
+
     /// - Parameter hasRoom: memory for the whole next message has been counted, so it may be allocated before the rest arrives.
     package mutating func feed(_ more: ByteBuffer, hasRoom: Bool = false) {
+        guard isFull else { return append(more, hasRoom: hasRoom) }
+        var more = more
+        blocksByteCount += more.readableBytes
+        while more.readableBytes > 0 {
+            if blocks.last?.writableBytes ?? 0 == 0 {
+                blocks.append(ByteBufferAllocator().buffer(capacity: Self.blockByteCount))
+            }
+            let count = min(more.readableBytes, blocks[blocks.count - 1].writableBytes)
+            blocks[blocks.count - 1].writeImmutableBuffer(more.readSlice(length: count) ?? ByteBuffer())
+        }
+    }
+
+    private mutating func append(_ more: ByteBuffer, hasRoom: Bool) {
         guard bytes.readableBytes > 0 else {
             bytes = more
             return trim()
@@ -55,6 +76,11 @@ package struct GRPCMessageDecoder {
         bytes.moveReaderIndex(forwardBy: Self.prefixByteCount)
         let message = bytes.readSlice(length: byteCount - Self.prefixByteCount)
         if bytes.readableBytes == 0 { bytes = ByteBuffer() } else { trim() }
+        while !blocks.isEmpty, !isFull {
+            let block = blocks.removeFirst()
+            blocksByteCount -= block.readableBytes
+            append(block, hasRoom: nextByteCount ?? 0 <= unreadByteCount + block.readableBytes)
+        }
         return message
     }
 

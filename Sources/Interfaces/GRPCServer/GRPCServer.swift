@@ -1,7 +1,6 @@
 package import HTTP1Server
 package import Logging
 package import NIOCore
-import NIOHTTP2
 package import NIOSSL
 import RequestLog
 
@@ -62,31 +61,11 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
         guard !place.isRefused else { throw TurnedAway() }
         try channel.pipeline.syncOperations.addHandler(OutputPacker())
         if let tls { try channel.pipeline.syncOperations.addHandlers(tls, TLSFlushLimit()) }
-        try channel.pipeline.syncOperations.addHandlers(connection.aligner, makeProtocolHandler(for: connection), connection)
+        try channel.pipeline.syncOperations.addHandler(connection)
         return connection
     }
 
     package func add(to statistics: inout GRPCServerStatistics) { counters.add(to: &statistics) }
-
-    /// Keeps the rules of HTTP/2 for `connection`.
-    private func makeProtocolHandler(for connection: GRPCConnection) -> NIOHTTP2Handler {
-        var settings = NIOHTTP2Handler.ConnectionConfiguration()
-        settings.initialSettings = [
-            HTTP2Setting(parameter: .maxConcurrentStreams, value: limits.callCountMaxPerConnection),
-            HTTP2Setting(parameter: .maxHeaderListSize, value: limits.headersByteCountMax),
-            HTTP2Setting(parameter: .initialWindowSize, value: limits.streamWindowByteCount),
-        ]
-        // What a client still sends of streams that were reset for it must not end the connection.
-        settings.maximumRecentlyResetStreams = limits.callCountMaxPerConnection
-        settings.maximumBufferedControlFrames = 10 * limits.callCountMaxPerConnection
-        settings.controlFrameRateLimit.maximumCount = limits.controlFrameCountMaxPerTenth
-        settings.controlFrameRateLimit.windowLength = .milliseconds(100)
-        var streams = NIOHTTP2Handler.StreamConfiguration()
-        streams.streamResetFrameRateLimit.maximumCount = limits.resetCountMaxPerTenth
-        streams.streamResetFrameRateLimit.windowLength = .milliseconds(100)
-        return NIOHTTP2Handler(
-            mode: .server, frameDelegate: connection, connectionConfiguration: settings, streamConfiguration: streams)
-    }
 
     /// Lets the writer of a stream, or other long work, go on.
     ///

@@ -37,7 +37,10 @@ package struct GRPCServerLimits: Sendable {
     package var messageByteCountMax = 4 << 20
     /// What a client may send of a stream before the handler reads it. A longer message gets its room as a whole when it has begun.
     package var streamWindowByteCount = 64 << 10
-    /// Of such longer messages on one connection. Beyond them the next waits at its client. At least one message fits.
+    /// How much an upload's window may grow beyond that while its account has room. This allows 100 MB/s at a round trip of 80 ms.
+    package var uploadAheadByteCountMax = 8 << 20
+    /// Of longer messages on one connection. Beyond them the next waits at its client. At least one message fits. The windows of the
+    /// connection's uploads may grow by as much again.
     package var heldByteCountMaxPerConnection = 16 << 20
     /// Shared with other servers. Nil: the server has its own, of the default size.
     package var budget: HTTPBufferBudget?
@@ -45,10 +48,11 @@ package struct GRPCServerLimits: Sendable {
     package var streamUnsentByteCountMax = 64 << 10
     /// With so many bytes of responses waiting for a client, its further calls are refused: it does not read.
     package var unsentByteCountMaxPerConnection = 16 << 20
-    /// Calls that a client resets in a tenth of a second. Beyond them the connection is closed.
+    /// Calls that a client resets, or that are reset for its mistakes, in a tenth of a second.
+    /// Beyond them the connection is closed.
     package var resetCountMaxPerTenth = 500
-    /// PING, SETTINGS and PRIORITY in a tenth of a second. Beyond them the connection is closed. Clients in Go send a PING with each
-    /// round trip while a stream is fast.
+    /// PING, SETTINGS, PRIORITY and empty DATA in a tenth of a second. Beyond them the connection is closed. Each DATA frame of ours
+    /// makes up for one.
     package var controlFrameCountMaxPerTenth = 500
 
     package init() {}
@@ -83,6 +87,13 @@ package struct GRPCServerTimeouts: Sendable {
 }
 
 extension GRPCServerLimits {
+    var http2: HTTP2Limits {
+        HTTP2Limits(
+            streamCountMax: callCountMaxPerConnection, headersByteCountMax: headersByteCountMax,
+            streamWindowByteCount: streamWindowByteCount, resetCountMaxPerTenth: resetCountMaxPerTenth,
+            controlFrameCountMaxPerTenth: controlFrameCountMaxPerTenth)
+    }
+
     /// As the gate that both servers have knows them.
     var gate: HTTPServerLimits {
         var limits = HTTPServerLimits()

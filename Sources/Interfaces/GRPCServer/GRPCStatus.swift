@@ -1,4 +1,3 @@
-import NIOHPACK
 package import SwiftProtobuf
 import TextFormats
 
@@ -52,12 +51,11 @@ extension GRPCStatus {
     private static let detailsByteCountMax = 4 << 10
 
     /// The last headers of a call. What is too long of the message is cut, and details that are too long are left out.
-    var trailers: HPACKHeaders {
-        var headers: HPACKHeaders = ["grpc-status": String(code.rawValue)]
+    var trailers: [HTTP2Field] {
+        var headers = [HTTP2Field("grpc-status", String(code.rawValue))]
         if !message.isEmpty {
             let message = String(decoding: message.utf8.prefix(Self.messageByteCountMax), as: UTF8.self)
-            // Not remembered by the connection's compression: each is another.
-            headers.add(name: "grpc-message", value: message.percentEncoded(keeping: Self.isPlain), indexing: .nonIndexable)
+            headers.append(HTTP2Field("grpc-message", message.percentEncoded(keeping: Self.isPlain), repeats: false))
         }
         if !details.isEmpty {
             let status = Google_Rpc_Status.with {
@@ -66,7 +64,7 @@ extension GRPCStatus {
                 $0.details = details
             }
             if let bytes: [UInt8] = try? status.serializedBytes(), bytes.count <= Self.detailsByteCountMax {
-                headers.add(name: "grpc-status-details-bin", value: GRPCBinaryHeader.encode(bytes), indexing: .nonIndexable)
+                headers.append(HTTP2Field("grpc-status-details-bin", GRPCBinaryHeader.encode(bytes), repeats: false))
             }
         }
         return headers

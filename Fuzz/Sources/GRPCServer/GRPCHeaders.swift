@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/GRPCServer/GRPCHeaders.swift
