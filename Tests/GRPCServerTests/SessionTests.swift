@@ -112,6 +112,16 @@ import Testing
         #expect(server.session.closeCode == nil)
     }
 
+    @Test("What a client still sends of a stream that was reset does not end its connection")
+    func lateData() {
+        let server = Server()
+        _ = server.exchange([.headers(1, flags: 4)])
+        server.session.reset(1, .cancel)
+        _ = server.exchange([])
+        _ = server.exchange(Array(repeating: Frame(type: 0, id: 1, payload: [0]), count: 12_000))
+        #expect(server.session.closeCode == nil)
+    }
+
     @Test("The first GOAWAY leaves before its PING")
     func farewell() {
         let server = Server()

@@ -142,14 +142,14 @@ import Testing
 
     @Test(
         "An upload's window grows as far as its account has room",
-        arguments: [(256 << 20, (7 << 20)...(9 << 20)), (12 << 20, (1 << 20)...(5 << 19)), (1 << 20, 0...(1 << 19))])
-    func uploadWindow(budgetByteCount: Int, expected: ClosedRange<Int>) async throws {
+        arguments: [(256, 7000...9000), (12, 1000...2500), (1, 0...500)] as [(Int, ClosedRange<Int>)])
+    func uploadWindow(budgetMebibytes: Int, windowKibibytes: ClosedRange<Int>) async throws {
         let count = Counter()
         let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in
             while try await requests.next() != nil { count.increment() }
             return Text()
         }
-        try await withServer({ $0.limits.budget = HTTPBufferBudget(byteCountMax: budgetByteCount) }, ["Upload": method]) {
+        try await withServer({ $0.limits.budget = HTTPBufferBudget(byteCountMax: budgetMebibytes << 20) }, ["Upload": method]) {
             _, port in
             let client = try await TestClient(port: port)
             let id = client.open("/test.Test/Upload")
@@ -157,7 +157,9 @@ import Testing
             for _ in 0..<30 { client.send(message, on: id) }
             try await waitUntil { count.count == 30 }
             _ = try await client.call("/test.Test/Echo")
-            #expect(expected.contains((64 << 10) + (client.answers[id]?.grantedByteCount ?? 0) - 30 * message.readableBytes))
+            let grantedByteCount: Int = client.answers[id]?.grantedByteCount ?? 0
+            let window: Int = 64 + (grantedByteCount - 30 * message.readableBytes) / 1024
+            #expect(windowKibibytes.contains(window))
             client.send(ByteBuffer(), on: id, endStream: true)
             #expect(await client.answer(to: id).status == 0)
             try await client.close()

@@ -30,8 +30,8 @@ private final class EchoServer: HTTP2SessionDelegate {
         limits: HTTP2Limits(
             streamCountMax: limits.streamCount, headersByteCountMax: limits.headersByteCount, streamWindowByteCount: 200,
             resetCountMaxPerTenth: 8, controlFrameCountMaxPerTenth: 16))
-    private var streams: [HTTP2StreamID: Stream] = [:]
-    private var lastID: HTTP2StreamID = 0
+    private var streams: [StreamID: Stream] = [:]
+    private var lastID: StreamID = 0
     private var hasEnded = false
     /// Bytes that the session has taken, and not yet written.
     private var takenByteCount = 0
@@ -52,7 +52,7 @@ private final class EchoServer: HTTP2SessionDelegate {
 
     func receiveSettings() {}
 
-    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: HTTP2StreamID) {
+    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: StreamID) {
         precondition(!hasEnded && id > lastID && streams.count < Self.limits.streamCount)
         precondition(32 * head.fieldCount <= Self.limits.headersByteCount && !head.headers.path.isEmpty)
         for text in [head.headers.path, head.headers.credentials?.authorization, head.headers.userAgent] {
@@ -66,7 +66,7 @@ private final class EchoServer: HTTP2SessionDelegate {
         receive(ByteBuffer(), isLast: isLast, on: id)
     }
 
-    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: HTTP2StreamID) {
+    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: StreamID) {
         guard var stream = streams[id] else { return }
         precondition(!hasEnded && !stream.hasInputEnded)
         if stream.unsent.readableBytes == 0, bytes.readableBytes > 0 { session.sendData(on: id) }
@@ -79,7 +79,7 @@ private final class EchoServer: HTTP2SessionDelegate {
 
     func receiveFarewell() { session.goAway(after: lastID) }
 
-    func takeData(of id: HTTP2StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool) {
+    func takeData(of id: StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool) {
         guard var stream = streams[id],
             let bytes = stream.unsent.readSlice(length: min(byteCountMax, stream.unsent.readableBytes))
         else { preconditionFailure("data is taken only from open streams") }
@@ -90,9 +90,9 @@ private final class EchoServer: HTTP2SessionDelegate {
         return (bytes, stream.unsent.readableBytes == 0)
     }
 
-    func streamClosed(_ id: HTTP2StreamID) { streams[id] = nil }
+    func streamClosed(_ id: StreamID) { streams[id] = nil }
 
-    private func endIfDone(_ stream: Stream, _ id: HTTP2StreamID) {
+    private func endIfDone(_ stream: Stream, _ id: StreamID) {
         guard stream.hasInputEnded, stream.unsent.readableBytes == 0 else { return }
         session.send([HTTP2Field("grpc-status", "0")], isLast: true, on: id)
     }

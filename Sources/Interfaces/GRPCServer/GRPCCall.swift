@@ -15,7 +15,7 @@ final class GRPCCall: @unchecked Sendable {
         case ended
     }
 
-    let id: HTTP2StreamID
+    let id: StreamID
     let method: GRPCMethod?
     let context: GRPCContext
     /// Since when the client could have sent its message, or more of its upload; of the loop's clock.
@@ -85,7 +85,7 @@ final class GRPCCall: @unchecked Sendable {
     private var bufferByteCount = 0
 
     init(
-        id: HTTP2StreamID, method: GRPCMethod?, context: GRPCContext, share: AccountShare, start: NIODeadline,
+        id: StreamID, method: GRPCMethod?, context: GRPCContext, share: AccountShare, start: NIODeadline,
         messageByteCountMax: Int
     ) {
         self.id = id

@@ -178,7 +178,7 @@ extension GRPCConnection {
     }
 
     /// The stream is closed: nobody waits for the call any more, if it is not answered.
-    func streamClosed(_ id: HTTP2StreamID) {
+    func streamClosed(_ id: StreamID) {
         guard let call = calls.removeValue(forKey: id) else { return }
         call.isStreamOpen = false
         call.outcome.sentByteCount -= call.unsentByteCount
@@ -245,7 +245,7 @@ extension GRPCConnection {
         unsentByteCount += byteCount
     }
 
-    func takeData(of id: HTTP2StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool) {
+    func takeData(of id: StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool) {
         guard let call = calls[id] else { return (ByteBuffer(), true) }
         if call.output.readableBytes == 0 {
             call.output = exchange(&call.laterOutput, with: ByteBuffer())

@@ -3,7 +3,7 @@ import NIOCore
 import RequestLog
 
 extension GRPCConnection {
-    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: HTTP2StreamID) {
+    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: StreamID) {
         guard phase != .closed else { return }
         guard calls.count + strayHandlerCount < server.limits.callCountMaxPerConnection, !hasHeardFarewell else {
             // The client may try again: nothing has been done.
@@ -33,7 +33,7 @@ extension GRPCConnection {
         }
     }
 
-    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: HTTP2StreamID) {
+    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: StreamID) {
         guard let call = calls[id] else { return }
         defer { if !isLast { refillWindow(of: call) } }
         call.hasInputEnded = call.hasInputEnded || isLast

@@ -40,8 +40,8 @@ final class GRPCConnection: ChannelDuplexHandler, ServedConnection, HTTP2Session
 
     var context: ChannelHandlerContext?
     var phase = Phase.opening
-    var calls: [HTTP2StreamID: GRPCCall] = [:]
-    var lastCallID: HTTP2StreamID = 0
+    var calls: [StreamID: GRPCCall] = [:]
+    var lastCallID: StreamID = 0
     /// Handlers at work for calls whose streams are closed.
     var strayHandlerCount = 0
     private var peer: GRPCPeer?

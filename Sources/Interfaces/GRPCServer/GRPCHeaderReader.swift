@@ -219,7 +219,7 @@ extension Span<UInt8> {
 
     fileprivate func equals(text: String) -> Bool {
         var text = text
-        return unsafe text.withUTF8 { unsafe count == $0.count && equals(bytesAt: $0.baseAddress) }
+        return text.withUTF8 { unsafe count == $0.count && equals(bytesAt: $0.baseAddress) }
     }
 
     @inline(__always)
@@ -234,7 +234,7 @@ extension Span<UInt8> {
     @inline(never)
     fileprivate func equals(secret: String) -> Bool {
         var secret = secret
-        return unsafe secret.withUTF8 { other in
+        return secret.withUTF8 { other in
             guard count == other.count else { return false }
             var difference: UInt8 = 0
             for place in indices { unsafe difference |= self[unchecked: place] ^ other[place] }

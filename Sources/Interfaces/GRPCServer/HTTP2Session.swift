@@ -1,4 +1,5 @@
 import CNGHTTP2
+import Glibc
 package import NIOCore
 
 /// The server's side of one HTTP/2 connection, framed by libnghttp2. It takes bytes and returns bytes, and has no socket or clock.
@@ -14,6 +15,7 @@ package import NIOCore
     /// In one frame. Clients use fewer than ten.
     private static let settingCountMax = 64
     private static let continuationCountMax = 8
+    private static let ignoredFrameCountMaxPerSecond: UInt64 = 100_000
     /// The payloads of our PINGs.
     private static let farewell: UInt64 = 1
     private static let signOfLife: UInt64 = 2
@@ -31,9 +33,9 @@ package import NIOCore
     @safe @exclusivity(unchecked) private var now = NIODeadline.distantPast
     private var reader = GRPCHeaderReader()
     @safe @exclusivity(unchecked) private var headersByteCount = 0
-    @safe @exclusivity(unchecked) private var lastStreamID: HTTP2StreamID = 0
+    @safe @exclusivity(unchecked) private var lastStreamID: StreamID = 0
     /// Kept until the end of its frame or of the input, so that the delegate gets a short message and its stream's end together.
-    private var chunk: (bytes: ByteBuffer, id: HTTP2StreamID)?
+    private var chunk: (bytes: ByteBuffer, id: StreamID)?
     private var resets: HTTP2FloodGuard
     private var controlFrames: HTTP2FloodGuard
 
@@ -110,7 +112,7 @@ package import NIOCore
 
     /// If the client is still sending after the last headers, it is told to stop (RFC 9113, section 8.1).
     /// - Parameter isLast: these overtake DATA, so none of the stream's may be waiting.
-    package func send(_ fields: [HTTP2Field], isLast: Bool, on id: HTTP2StreamID) {
+    package func send(_ fields: [HTTP2Field], isLast: Bool, on id: StreamID) {
         let byteCount = fields.reduce(1) { $0 + $1.value.utf8.count }
         // The library copies the values before it returns, and the names are static.
         unsafe withUnsafeTemporaryAllocation(of: UInt8.self, capacity: byteCount) { values in
@@ -134,7 +136,7 @@ package import NIOCore
     }
 
     /// Has the delegate asked for the stream's bytes (`takeData`), until it says that they are the last for now.
-    package func sendData(on id: HTTP2StreamID) {
+    package func sendData(on id: StreamID) {
         var provider = unsafe nghttp2_data_provider(source: nghttp2_data_source()) { _, id, _, length, flags, _, owner in
             let (byteCount, isLast) = unsafe session(owner).preparePayload(of: id, byteCountMax: length)
             unsafe flags?.pointee = NGHTTP2_DATA_FLAG_NO_COPY.rawValue | (isLast ? NGHTTP2_DATA_FLAG_EOF.rawValue : 0)
@@ -143,18 +145,18 @@ package import NIOCore
         submit { unsafe nghttp2_submit_data(handle, 0, id, &provider) }
     }
 
-    package func reset(_ id: HTTP2StreamID, _ code: HTTP2Code) {
+    package func reset(_ id: StreamID, _ code: HTTP2Code) {
         submit { unsafe nghttp2_submit_rst_stream(handle, 0, id, code.rawValue) }
     }
 
     /// What the client may still send on the stream. Nil: it is closed.
-    package func window(of id: HTTP2StreamID) -> Int? {
+    package func window(of id: StreamID) -> Int? {
         guard closeCode == nil else { return nil }
         let byteCount = unsafe nghttp2_session_get_stream_local_window_size(handle, id)
         return byteCount < 0 ? nil : Int(byteCount)
     }
 
-    package func widenWindow(of id: HTTP2StreamID, by byteCount: Int) {
+    package func widenWindow(of id: StreamID, by byteCount: Int) {
         submit { unsafe nghttp2_submit_window_update(handle, 0, id, Int32(byteCount)) }
     }
 
@@ -164,7 +166,7 @@ package import NIOCore
     package func announceClosing() { submit { unsafe nghttp2_submit_shutdown_notice(handle) } }
 
     /// Sends the last GOAWAY behind the frames that are queued.
-    package func goAway(after id: HTTP2StreamID) {
+    package func goAway(after id: StreamID) {
         submit { unsafe nghttp2_submit_goaway(handle, 0, id, HTTP2Code.noError.rawValue, nil, 0) }
     }
 
@@ -219,7 +221,7 @@ package import NIOCore
         return 0
     }
 
-    private func receiveChunk(at address: Int, count: Int, on id: HTTP2StreamID) -> Int32 {
+    private func receiveChunk(at address: Int, count: Int, on id: StreamID) -> Int32 {
         passChunk()
         let bytes = input.getSlice(at: input.readerIndex + address - inputAddress, length: count)
         guard let bytes else { preconditionFailure("the library passes DATA where it lies in the input") }
@@ -249,7 +251,7 @@ package import NIOCore
         return verdict
     }
 
-    private func open(_ id: HTTP2StreamID, isLast: Bool) {
+    private func open(_ id: StreamID, isLast: Bool) {
         guard let head = reader.finish() else { return reset(id, .protocolError) }
         lastStreamID = id
         // Streams take turns. By default, a download would hold up all calls that began after it.
@@ -258,7 +260,7 @@ package import NIOCore
         delegate?.receive(head, isLast: isLast, on: id)
     }
 
-    private func preparePayload(of id: HTTP2StreamID, byteCountMax: Int) -> (byteCount: Int, isLast: Bool) {
+    private func preparePayload(of id: StreamID, byteCountMax: Int) -> (byteCount: Int, isLast: Bool) {
         guard let (bytes, isLast) = delegate?.takeData(of: id, byteCountMax: byteCountMax) else { return (0, true) }
         payload = bytes
         return (bytes.readableBytes, isLast)
@@ -313,6 +315,11 @@ package import NIOCore
         // Above our own limit. The default of 33 a second is too low for clients whose calls time out.
         let resetCount = UInt64(20 * limits.resetCountMaxPerTenth)
         unsafe nghttp2_option_set_stream_reset_rate_limit(options, resetCount, resetCount)
+        // Since 1.67, ignored frames have a limit too, which the DATA still under way for a few refused uploads would reach.
+        if let symbol = unsafe dlsym(nil, "nghttp2_option_set_glitch_rate_limit") {
+            let setLimit = unsafe unsafeBitCast(symbol, to: (@convention(c) (OpaquePointer?, UInt64, UInt64) -> Void).self)
+            unsafe setLimit(options, ignoredFrameCountMaxPerSecond, ignoredFrameCountMaxPerSecond)
+        }
         unsafe nghttp2_session_server_new2(&handle, callbacks, nil, options)
         unsafe nghttp2_option_del(options)
         unsafe nghttp2_session_callbacks_del(callbacks)

@@ -4,18 +4,18 @@ package import NIOCore
 package protocol HTTP2SessionDelegate: AnyObject {
     /// The client has shown that it speaks HTTP/2, or has changed its settings.
     func receiveSettings()
-    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: HTTP2StreamID)
-    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: HTTP2StreamID)
+    func receive(_ head: GRPCRequestHead, isLast: Bool, on id: StreamID)
+    func receive(_ bytes: ByteBuffer, isLast: Bool, on id: StreamID)
     /// The client has seen `announceClosing`, and all streams that it began before have arrived.
     func receiveFarewell()
     /// The client has room for more of what `sendData` announced.
     /// - Returns: the next bytes, and whether they are the last for now.
-    func takeData(of id: HTTP2StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool)
+    func takeData(of id: StreamID, byteCountMax: Int) -> (bytes: ByteBuffer, isLast: Bool)
     /// Also for streams that never reached the delegate.
-    func streamClosed(_ id: HTTP2StreamID)
+    func streamClosed(_ id: StreamID)
 }
 
-package typealias HTTP2StreamID = Int32
+package typealias StreamID = Int32
 
 /// RFC 9113, section 7.
 package enum HTTP2Code: UInt32 {
