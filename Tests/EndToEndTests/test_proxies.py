@@ -45,7 +45,8 @@ def nginx(server, tmp_path):
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
     wait_for(listens, what="nginx listens")
-    yield types.SimpleNamespace(s3_url=f"https://127.0.0.1:{port}", grpc_address=f"127.0.0.1:{grpc_port}", certificate=str(tmp_path / "s3.pem"))
+    yield types.SimpleNamespace(
+        s3_url=f"https://127.0.0.1:{port}", grpc_address=f"127.0.0.1:{grpc_port}", certificate=str(tmp_path / "s3.pem"))
     process.terminate()
     process.wait(20)
 
