@@ -25,6 +25,7 @@ struct CheckTests {
         let bed = try BackupBed()
         try await bed.withLocal("source") { engine in
             try await engine.fill(bodyByteCount: 300)
+            try await engine.put("separate", .inline(ByteBuffer(repeating: 1, count: EmbeddedBytes.byteCountMax + 1)))
             let store = try engine.backupSource.store()
             let family = KeySchema.families[index]
             let cursor = try store.makeSnapshot().makeCursor(in: family, from: nil, to: nil, tier: .all)

@@ -82,6 +82,19 @@ def test_a_body_needs_the_right_to_get_that_version(store, grant, bucket):
     assert bodies(listed(store, bucket, **past)) == bodies(watched(store, bucket, 2, with_bodies=True)) == [b"1", b"2"]
 
 
+def test_a_decision_for_the_prefix_shows_no_body_that_a_statement_excepts(store, grant, bucket):
+    written = {"closed/a": b"1", "open/a": b"2", "open/b.key": b"3", "open/c": b"4" * 1025, "open/d": b"5" * 1024}
+    for key, data in written.items():
+        store.PutObject(**put(bucket, key, data))
+    rights = [allow("s3:ListBucket", bucket), allow("s3:GetObject", f"{bucket}/open/*")]
+    reader, (_, *readable) = grant(*rights), written.values()
+    assert bodies(listed(reader, bucket, with_bodies=True)) == [None, *readable]
+    assert bodies(listed(reader, bucket, prefix="open/", with_bodies=True)) == readable
+    assert bodies(listed(reader, bucket, prefix="closed/", with_bodies=True)) == [None]
+    reader = grant(*rights, allow("s3:GetObject", f"{bucket}/*.key", Effect="Deny"))
+    assert bodies(listed(reader, bucket, prefix="open/", with_bodies=True)) == [b"2", None, *readable[2:]]
+
+
 def test_many_bodies_come_in_messages_that_a_client_accepts_and_can_resume_from(store, bucket):
     written = [bytes([number]) * SMALL for number in range(34)]
     for number, data in enumerate(written):

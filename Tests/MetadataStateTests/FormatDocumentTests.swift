@@ -70,6 +70,7 @@ import Testing
                 ("version with a lease", [UInt64(VersionRecord.Layout.leasedVersion)]),
                 ("backdated version", [UInt64(VersionRecord.Layout.backdatedVersion)]),
                 ("renamed version", [UInt64(VersionRecord.Layout.renamedVersion)]),
+                ("added for embedded bytes", [UInt64(EmbeddedBytes.layoutFlag)]),
                 ("change", [UInt64(ChangeRecord.layoutVersion)]),
                 ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
                 ("change sequenced by its revision", [UInt64(ChangeRecord.sequencedLayoutVersion)]),
@@ -111,6 +112,7 @@ import Testing
             rows: [
                 ("gaps of a key", [UInt64(PastGaps.countMax)]), ("vanished keys of a bucket", [VanishedKeys.countMax]),
                 ("inline body bytes", [UInt64(VersionBody.inlineByteCountMax)]),
+                ("embedded bytes", [UInt64(EmbeddedBytes.byteCountMax)]),
                 ("owner, bucket and location bytes", [UInt64(RecordLimits.nameByteCountMax)]),
                 ("attributes bytes", [UInt64(RecordLimits.attributesByteCountMax)]),
                 ("user fields", [UInt64(RecordLimits.userMetadataCountMax)]),

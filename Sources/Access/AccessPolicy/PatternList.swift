@@ -231,6 +231,22 @@ extension PatternList {
         return true
     }
 
+    /// Whether the list certainly matches either all texts that begin with `prefix`, or none of them.
+    func treatsAlike(textsBeginningWith prefix: String) -> Bool {
+        let text = prefix.utf8.map { UInt16($0) }
+        var matchesNone = true
+        let lacksMatchOfAll = allSatisfy { pattern in
+            let letters = pattern.prefix { $0 <= 0xFF }
+            let isTooShort = letters.count == pattern.count && letters.count < text.count
+            if isTooShort || zip(letters, text).contains(where: { $0 != $1 }) { return true }
+            matchesNone = false
+            guard pattern.last == Self.many, pattern.allSatisfy({ $0 < Self.firstVariable }) else { return true }
+            let single: [UInt16] = [UInt16(pattern.count)] + pattern
+            return !Self.contains(prefix, single.span) { _ in true }
+        }
+        return matchesNone || !lacksMatchOfAll
+    }
+
     /// Whether each stands for one text; or else for what begins with one text, goes on with `end`, and ends with anything.
     func areFixed(before end: String? = nil) -> Bool {
         allSatisfy { pattern in

@@ -135,7 +135,7 @@ struct LiveRecordCopy: Sendable {
             let (key, version) = (versions.copiedKey, try versions.decodeValue(VersionRecord.decode))
             start = key + [0]
             try versions.step()
-            guard version.flags.contains(.hasInline) else { continue }
+            guard version.hasSeparateBytes else { continue }
             do throws(KeyValueStoreError) {
                 let bytes: [UInt8]? = try source.withValue(key, in: KeySchema.inline, tier: .all) { $0.copy(0..<$0.byteCount) }
                 if let bytes { transaction.put(bytes, for: key, in: KeySchema.inline) }

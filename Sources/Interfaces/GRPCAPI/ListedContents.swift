@@ -17,7 +17,7 @@ extension MetadataService {
     /// Nil if the body is too large, or if the caller could not read it with GetObject.
     /// - Parameter listing: the request that admitted the caller to the bucket.
     func content(of object: SmallObject, key: [UInt8], listedBy listing: ClientRequest) async throws(S3Error) -> RPCContent? {
-        guard var bytes = object.bytes else { return nil }
+        guard object.bytes != nil else { return nil }
         let info = object.info
         var request = listing
         (request.operation, request.key, request.options) = (.getObject, key, [:])
@@ -26,6 +26,13 @@ extension MetadataService {
             try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request)
         }
         guard request.isCostlyToDecide ? try await access.deciding(for: request, decide) : try decide() else { return nil }
+        return try await content(of: object)
+    }
+
+    /// The same for a caller who may read it.
+    func content(of object: SmallObject) async throws(S3Error) -> RPCContent? {
+        guard var bytes = object.bytes else { return nil }
+        let info = object.info
         let cipher: ObjectCipher?
         do throws(S3Error) { cipher = try await objects.cipher(for: info.protection?.encryption, customerKey: nil) } catch {
             // An object whose key is the customer's, or is gone, must not end the stream at every attempt.

@@ -36,7 +36,7 @@ extension MetadataService {
                     delimiter: Array(message.delimiter.utf8), startAfter: Array(message.startAfter.utf8),
                     maxKeys: Int(min(remaining, Self.pageKeyCountMax)), moment: request.moment, read: request.read)
                 wanted.endBefore = Array(message.endBefore.utf8)
-                wanted.detail = message.withBodies ? .contents : .stamps
+                wanted.detail = message.withBodies ? try await detail(of: request, prefix: wanted.prefix) : .stamps
                 var unknown: S3Error?
                 let end = try await request.answering { () async throws(EngineError) in
                     try await engine.listAllObjects(wanted) { page in
@@ -46,7 +46,7 @@ extension MetadataService {
                         }
                         remaining -= UInt64(page.objects.count + page.commonPrefixes.count)
                         do throws(GRPCStatus) {
-                            try await write(page, listedBy: request, to: writer)
+                            try await write(page, of: wanted, listedBy: request, to: writer)
                             if remaining > 0, page.nextStartAfter != nil { try await CallTurn.take() }
                         } catch {
                             failure = error
@@ -63,38 +63,43 @@ extension MetadataService {
         if let end { try await writer.write(.with { $0.position = end }) }
     }
 
+    /// What the pages need. Whole objects are read only if the right to their bodies has to be decided for each.
+    private func detail(of listing: ClientRequest, prefix: [UInt8]) async throws(S3Error) -> ListObjects.Detail {
+        // Policies see the id of a past version.
+        if listing.moment != nil, listing.isDecidedByPolicies { return .contents }
+        guard let mayRead = try await access.mayReadObjects(withPrefix: prefix, listedBy: listing) else { return .contents }
+        return mayRead ? .bodies : .stamps
+    }
+
     /// In one message, unless the bodies need more.
     private func write(
-        _ page: ListObjectsPage, listedBy request: ClientRequest, to writer: GRPCResponseWriter<RPCListObjectsResponse>
+        _ page: ListObjectsPage, of wanted: ListObjects, listedBy request: ClientRequest,
+        to writer: GRPCResponseWriter<RPCListObjectsResponse>
     ) async throws(GRPCStatus) {
-        var (message, byteCount) = (RPCListObjectsResponse(), 0)
-        var folders = page.commonPrefixes[...]
-        for (place, object) in page.objects.enumerated() {
-            if byteCount >= Self.fullMessageByteCount {
-                // A client may resume after the greatest name of any message.
-                let earlier = folders.prefix { $0.lexicographicallyPrecedes(object.key.bytes) }
-                folders.removeFirst(earlier.count)
-                message.commonPrefixes = earlier.map { String(decoding: $0, as: UTF8.self) }
-                try await writer.write(message)
-                (message, byteCount) = (RPCListObjectsResponse(), 0)
-                try await CallTurn.take()
+        var showsBodies = !page.bodies.isEmpty
+        if wanted.detail == .bodies {
+            // A public access block of the owner's account takes effect during a listing.
+            do throws(S3Error) { showsBodies = try await detail(of: request, prefix: wanted.prefix) == .bodies } catch {
+                throw GRPCStatus(error)
             }
-            var entry = RPCListObjectsResponse.Entry()
-            (entry.key, entry.etag) = (object.key.description, object.etag.unquoted)
-            (entry.size, entry.modifiedMs) = (object.size, object.lastModifiedMilliseconds)
-            (entry.revision, entry.lease) = (page.stamps[place].revision, page.stamps[place].lease)
-            do throws(S3Error) {
-                if !page.contents.isEmpty,
-                    let content = try await content(of: page.contents[place], key: object.key.bytes, listedBy: request)
-                {
-                    entry.content = content
-                    byteCount += page.contents[place].contentByteCount
-                }
-            } catch { throw GRPCStatus(error) }
-            message.objects.append(entry)
         }
-        message.commonPrefixes = folders.map { String(decoding: $0, as: UTF8.self) }
-        try await writer.write(message)
+        var message = EncodedListing(page, showsBodies: showsBodies, fullByteCount: Self.fullMessageByteCount)
+        while true {
+            switch message.fill() {
+            case .needsContent(let object, let key):
+                let content: RPCContent?
+                do throws(S3Error) {
+                    content =
+                        wanted.detail == .bodies
+                        ? try await self.content(of: object) : try await self.content(of: object, key: key, listedBy: request)
+                } catch { throw GRPCStatus(error) }
+                try message.appendNext(with: content)
+            case .full:
+                try await writer.write(GRPCEncodedMessage(encoded: message.take()))
+                try await CallTurn.take()
+            case .complete: return try await writer.write(GRPCEncodedMessage(encoded: message.take()))
+            }
+        }
     }
 
     func listObjectVersions(

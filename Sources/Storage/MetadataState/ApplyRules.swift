@@ -48,4 +48,7 @@ package struct ApplyRules: Hashable, Sendable {
     package var marksUnchangedAccess: Bool { version >= 14 }
     /// A promoted state claims the outside copies of entries that may never have been committed.
     package var claimsUncommittedTail: Bool { version >= 14 }
+
+    /// A new version keeps a small body or description in its own record.
+    package var embedsSmallBodies: Bool { hasSafeDefaults }
 }

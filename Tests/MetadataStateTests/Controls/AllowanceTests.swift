@@ -255,5 +255,5 @@ extension ApplyHarness {
         return results
     }
 
-    fileprivate mutating func count() throws { for result in try census() { try make(result.change) } }
+    mutating func count() throws { for result in try census() { try make(result.change) } }
 }

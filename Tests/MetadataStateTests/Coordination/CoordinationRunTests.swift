@@ -9,8 +9,8 @@ import Testing
 @Suite struct CoordinationRunTests {
     @Test(
         "Across an upgrade and its census, exactly the unused descriptions are released, on any replica",
-        arguments: UInt64(1)...3)
-    func random(seed: UInt64) throws {
+        arguments: UInt64(1)...3, [false, true])
+    func random(seed: UInt64, embeds: Bool) throws {
         var run = try Run(seed: seed)
         // These lie between the keys of the run, so that each step of the census passes some of those.
         for key in ["1", "3"] {
@@ -19,6 +19,7 @@ import Testing
         for _ in 0..<40 { try run.play() }
         let upgradeIndex = run.harness.index + 1
         (run.harness.coordinates, run.known) = (true, try run.used())
+        run.harness.hasSafeDefaults = embeds
         for _ in 0..<2 {
             for _ in 0..<60 { try run.play() }
             #expect(try run.harness.released() == [])
@@ -130,6 +131,7 @@ private struct Run {
                 let index = machine.appliedIndex + 1
                 let bytes = MetadataOperation(opID: index, timestamp: 1_000, payload: payload).encoded
                 machine.rules.startsCoordination = index >= upgradeIndex
+                machine.rules.hasSafeDefaults = index >= upgradeIndex && harness.hasSafeDefaults
                 _ = try machine.apply(MetadataOperation(decoding: bytes.span), at: index, in: transaction, effects: &effects)
             }
             machine.finishBatch(in: transaction)

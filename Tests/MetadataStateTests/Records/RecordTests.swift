@@ -1,5 +1,6 @@
 import BodyIdentity
 import MetadataState
+import NIOCore
 import Testing
 
 private func decoded<Record>(
@@ -33,7 +34,17 @@ private func decoded<Record>(
             bodyHash: 0x1234_5678_9ABC_DEF0, bodyID: body, token: token)
     }
 
-    static let versions: [VersionRecord] = checksums.flatMap { checksum in
+    static let versions: [VersionRecord] = separateVersions + embeddingVersions
+
+    /// One in each layout that has a revision.
+    static let embeddingVersions: [VersionRecord] = (0..<4).map { (layout: UInt64) in
+        var record = version(checksums[Int(layout)], body: nil, attributes: attributes)
+        (record.revision, record.lease, record.backdatingMilliseconds) = (9, layout % 2, layout / 2)
+        (record.isRenamed, record.embedded) = (layout == 3, ByteBuffer(string: "abc"))
+        return record
+    }
+
+    private static let separateVersions: [VersionRecord] = checksums.flatMap { checksum in
         [nil, BodyID(origin: 1, sequence: 2)].flatMap { body in
             [
                 StoredAttributes(), attributes, StoredAttributes(storageClass: ""),
@@ -54,6 +65,8 @@ private func decoded<Record>(
         #expect(head.checksumAlgorithm == record.checksum?.algorithm && head.checksumKind == record.checksum?.kind)
         let bodyID = unsafe head.bodyID(in: bytes.span.bytes)
         #expect(bodyID == record.bodyID)
+        let (stamp, written) = unsafe (head.stamp(in: bytes.span.bytes), head.writtenMilliseconds(in: bytes.span.bytes))
+        #expect(stamp == (record.revision, record.lease) && written == record.writtenMilliseconds)
         // Whatever a listing has read before, also the same bytes with another border between the texts.
         let joined = Owner(canonicalID: record.owner.canonicalID + record.owner.displayName, displayName: "")
         for owner in [record.owner, joined, Owner(canonicalID: record.owner.canonicalID, displayName: "other")] {

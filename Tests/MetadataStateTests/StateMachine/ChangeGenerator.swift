@@ -13,6 +13,7 @@ struct ChangeGenerator {
 
     /// Few, so that things meet; with prefixes of each other, a zero byte, and the characters around the delimiter.
     static let keys = ["a", "a\0", "a\0b", "a/b", "a-b", "ключ"].map { ObjectKey(validated: Array($0.utf8)) }
+    private static let inlineSizes = [0, 1, EmbeddedBytes.byteCountMax + 1]
     static let buckets = ["one", "two"]
     static let accessKeys = ["a", "a/b", "b"]
     static let cursors = ["", "a", "a/b"]
@@ -156,7 +157,7 @@ struct ChangeGenerator {
     /// Small bodies in one of three sizes (one of them empty), or a stored one: of a new body, or (wrongly) of one in use.
     private mutating func body(_ model: MetadataModel, length: UInt64 = 150_000) -> VersionBody {
         if random.chance(2, in: 3) {
-            return .inline(ByteBuffer(repeating: UInt8(random.below(256)), count: random.below(3)))
+            return .inline(ByteBuffer(repeating: UInt8(random.below(256)), count: Self.inlineSizes[random.below(3)]))
         }
         if random.chance(1, in: 12), let used = model.bodiesInUse.sorted().first {
             return .stored(StoredBody(id: used, length: length))

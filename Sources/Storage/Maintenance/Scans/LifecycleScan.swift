@@ -163,7 +163,7 @@ package struct LifecycleScan: Sendable {
         }
         func ownCost() throws(MetadataReadError) -> Int {
             var byteCount: Int = cursor.withValue { $0.byteCount }
-            if record.flags.contains(.isExternal) {
+            if record.flags.contains(.isExternal), record.hasSeparateBytes {
                 let size: Int? = try reader.record(storeKey, in: KeySchema.inline) { $0.byteCount }
                 byteCount += size ?? 0
             }

@@ -12,12 +12,12 @@ enum RecordWeight {
 
     static func ofPart(isExternal: Bool) -> Int { isExternal ? externalPart : part }
 
-    /// Without its parts or its description.
+    /// Without its parts and its inline bytes.
     static func ofVersion(keyByteCount: Int, _ value: RawSpan) -> Int {
         // Later layouts add up to three numbers. Without them, a new revision never makes an old version heavier.
-        let layout = min(value.byte(at: VersionRecord.Layout.versionOffset), VersionRecord.Layout.backdatedVersion)
-        let numberCount = Int(layout - VersionRecord.Layout.version)
-        return overhead + keyByteCount + value.byteCount - 8 * numberCount
+        let layout = value.byte(at: VersionRecord.Layout.versionOffset) & ~EmbeddedBytes.layoutFlag
+        let numberCount = Int(min(layout, VersionRecord.Layout.backdatedVersion) - VersionRecord.Layout.version)
+        return overhead + keyByteCount + EmbeddedBytes.fieldByteCount(of: value) - 8 * numberCount
     }
 
     /// - Parameter kind: one whose bound is `.allowance`.
@@ -34,7 +34,7 @@ enum RecordWeight {
     /// As much as the record itself tells.
     struct Own {
         private var byteCount: Int
-        private var hasDescription = false
+        private var hasSeparateDescription = false
 
         init(_ kind: RecordKind, _ key: [UInt8], _ value: RawSpan) throws(RecordDamage) {
             byteCount = RecordWeight.overhead + key.count + value.byteCount
@@ -47,15 +47,16 @@ enum RecordWeight {
                 let isExternal = head.flags.contains(.isExternal)
                 if head.flags.contains(.hasManifest) {
                     byteCount += Int(head.etag.partCount) * RecordWeight.ofPart(isExternal: isExternal)
-                } else {
-                    hasDescription = isExternal
+                } else if isExternal {
+                    byteCount += head.embeddedByteCount
+                    hasSeparateDescription = !head.isEmbedded
                 }
             default: break
             }
         }
 
         func total(_ key: [UInt8], _ reader: some KeyValueReader) throws(MetadataStoreFailure) -> Int {
-            guard hasDescription else { return byteCount }
+            guard hasSeparateDescription else { return byteCount }
             let description: Int? = try StoredRecords.read(reader, key, in: KeySchema.inline) { $0.byteCount }
             return byteCount + (description ?? 0)
         }

@@ -6,6 +6,7 @@ extension OperationCost {
     private static let keyByteCount = 2100
     private static let recordByteCount =
         keyByteCount + RecordLimits.attributesByteCountMax + ObjectEncryption.byteCountMax + 3 * RecordLimits.nameByteCountMax
+        + EmbeddedBytes.byteCountMax
     private static let partCount = Int(MetadataStateMachine.partCountMax)
 
     /// What the changes of an entry share: the parts that it handles at once, and the record of its request id.

@@ -23,7 +23,7 @@ package struct EngineReader {
 
     package func info(of request: GetObject) throws(MetadataReadError) -> ObjectInfo {
         let bucket = try bucket(request.bucket)
-        let version = try version(request, in: bucket)
+        let version = try version(request, in: bucket, withBytes: false)
         return metadata.info(version, manifest: try metadata.manifest(of: version), in: bucket)
     }
 
@@ -35,8 +35,19 @@ package struct EngineReader {
         return (metadata.info(version, manifest: manifest, in: bucket), content)
     }
 
-    private func version(_ request: GetObject, in bucket: BucketRecord) throws(MetadataReadError) -> FoundVersion {
-        let version = try metadata.version(of: request.key, id: request.versionID, in: bucket)
+    /// Nil if some of its bytes are not in the store.
+    fileprivate func wholeObject(_ request: GetObject) throws(MetadataReadError) -> (info: ObjectInfo, bytes: ByteBuffer)? {
+        let bucket = try bucket(request.bucket)
+        let version = try version(request, in: bucket)
+        let manifest = try metadata.manifest(of: version)
+        guard let bytes = try metadata.wholeBytes(of: version, manifest: manifest) else { return nil }
+        return (metadata.info(version, manifest: manifest, in: bucket), bytes)
+    }
+
+    private func version(_ request: GetObject, in bucket: BucketRecord, withBytes: Bool = true) throws(MetadataReadError)
+        -> FoundVersion
+    {
+        let version = try metadata.version(of: request.key, id: request.versionID, in: bucket, withBytes: withBytes)
         // A version with an id is the one that was found for the moment, whatever its date.
         if case .version? = request.versionID { return version }
         if let moment = request.moment, !moment.includes(version.position, version.record.writtenMilliseconds) {
@@ -63,11 +74,7 @@ extension EngineView {
     }
 
     package func objectAtHand(_ request: GetObject) throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer)? {
-        let found = try readFromMemory { reader throws(MetadataReadError) -> (info: ObjectInfo, bytes: ByteBuffer)? in
-            let (info, content) = try reader.object(request)
-            guard let bytes = content.inlineBytes else { return nil }
-            return (info, bytes)
-        }
+        let found = try readFromMemory { reader throws(MetadataReadError) in try reader.wholeObject(request) }
         guard case let found?? = consume found else { return nil }
         return found
     }

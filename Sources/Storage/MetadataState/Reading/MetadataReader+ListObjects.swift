@@ -50,6 +50,7 @@ extension MetadataReader {
         if request.delimiter.isEmpty { partial.page.objects.reserveCapacity(countMax) }
         var hiddenCount = 0
         var texts = ListedTexts()
+        var separateBytes = InlineScan(self, bucket: bucket.id)
         // The key of the last item, or its common prefix. Nil: it is the last object of the page, or there is none.
         var last = partial.page.nextStartAfter
         defer { partial.page.nextStartAfter = scan.isValid ? last ?? partial.page.objects.last?.key.bytes : nil }
@@ -98,18 +99,18 @@ extension MetadataReader {
                     if request.moment != nil { stamp.lease = 0 }
                     partial.page.stamps.append(stamp)
                     if request.detail == .infos {
-                        let found = info(try scan.cursor.version(isLatest: request.moment == nil), manifest: nil, in: bucket)
+                        let version = try scan.cursor.version(isLatest: request.moment == nil, withBytes: false)
+                        let found = info(version, manifest: nil, in: bucket)
                         partial.page.infos.append(found)
                         partial.page.contentByteCount += found.fieldOverheadByteCount
-                        partial.page.contentByteCount += scan.cursor.withValue { $0.byteCount }
+                        partial.page.contentByteCount += scan.cursor.withValue { EmbeddedBytes.fieldByteCount(of: $0) }
                     }
                 }
-                if request.detail == .contents {
+                if request.detail == .bodies, head.flags.isDisjoint(with: [.hasManifest, .hasProtection]) {
+                    try partial.page.appendBody(head, at: scan.cursor, &separateBytes)
+                } else if request.detail == .bodies || request.detail == .contents {
                     let object = try smallObject(scan.cursor.version(isLatest: request.moment == nil), in: bucket)
-                    partial.page.contents.append(object)
-                    partial.page.contentByteCount += object.bytes?.readableBytes ?? 0
-                    partial.page.contentByteCount += scan.cursor.withValue { $0.byteCount }
-                    partial.page.contentByteCount += object.info.parts.count * PartRecord.byteCountMin
+                    partial.page.append(object, recordByteCount: scan.cursor.withValue { EmbeddedBytes.fieldByteCount(of: $0) })
                 }
                 try bucket.versioning == .unversioned ? scan.next() : scan.skipKey()
             }

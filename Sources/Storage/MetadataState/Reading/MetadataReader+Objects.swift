@@ -42,13 +42,14 @@ extension MetadataReader {
 
     /// The version that a GET or HEAD of `key` means.
     /// - Parameter versionID: `nil`: the newest.
+    /// - Parameter withBytes: false if nobody will ask for its `content`.
     /// - Throws: `.noSuchKey` (with the delete marker that hides it), `.noSuchVersion`, `.deleteMarker` when the named version is one.
     package func version(
-        of key: ObjectKey, id versionID: ObjectVersionID?, in bucket: BucketRecord
+        of key: ObjectKey, id versionID: ObjectVersionID?, in bucket: BucketRecord, withBytes: Bool = true
     ) throws(MetadataReadError) -> FoundVersion {
         let found =
             switch versionID {
-            case nil: try newest(of: key, in: bucket)
+            case nil: try newest(of: key, in: bucket, withBytes: withBytes)
             case .null: try nullVersion(of: key, in: bucket)
             case .version(let position): try version(of: key, at: position, in: bucket)
             }
@@ -61,19 +62,16 @@ extension MetadataReader {
     }
 
     /// The newest version or delete marker.
-    package func newest(of key: ObjectKey, in bucket: BucketRecord) throws(MetadataReadError) -> FoundVersion? {
+    package func newest(of key: ObjectKey, in bucket: BucketRecord, withBytes: Bool = true) throws(MetadataReadError)
+        -> FoundVersion?
+    {
         if bucket.versioning == .unversioned {
-            return try version(of: key, storedAt: CommitPosition(index: 0, offset: 0), in: bucket, isLatest: true)
+            return try version(
+                of: key, storedAt: CommitPosition(index: 0, offset: 0), in: bucket, isLatest: true, withBytes: withBytes)
         }
         let cursor = try cursor(
             in: KeySchema.objects, from: KeySchema.allOf(bucket.id, key.bytes), to: KeySchema.past(bucket.id, key.bytes))
-        guard cursor.isValid else { return nil }
-        let (storeKey, position) = cursor.withKey { bytes in
-            (bytes.copy(0..<bytes.byteCount), KeySchema.versionPosition(in: bytes))
-        }
-        guard let position else { throw .failed(.corruption, "a version's key is malformed") }
-        let record = try cursor.decodeValue(VersionRecord.decode)
-        return FoundVersion(storeKey: storeKey, position: position, record: record, isLatest: true)
+        return cursor.isValid ? try cursor.version(isLatest: true, withBytes: withBytes) : nil
     }
 
     /// The null version: the newest one, or the one that the index of null versions names.
@@ -103,11 +101,13 @@ extension MetadataReader {
     }
 
     func version(
-        of key: ObjectKey, storedAt position: CommitPosition, in bucket: BucketRecord, isLatest: Bool
+        of key: ObjectKey, storedAt position: CommitPosition, in bucket: BucketRecord, isLatest: Bool, withBytes: Bool = true
     ) throws(MetadataReadError) -> FoundVersion? {
         let storeKey = KeySchema.version(bucket.id, key.bytes, position)
-        let record = try record(storeKey, in: KeySchema.objects, VersionRecord.decode)
-        return record.map { FoundVersion(storeKey: storeKey, position: position, record: $0, isLatest: isLatest) }
+        return try record(storeKey, in: KeySchema.objects) { bytes throws(RecordDamage) in
+            let record = try VersionRecord.decode(bytes, withEmbedded: withBytes)
+            return FoundVersion(storeKey: storeKey, position: position, record: record, isLatest: isLatest)
+        }
     }
 
     // MARK: What it is made of
@@ -146,13 +146,22 @@ extension MetadataReader {
         let overhead = manifest?.parts.reduce(0) { $0 &+ $1.record.storedSize &- $1.record.size }
         guard content.byteCount == overhead.map({ version.record.size &+ $0 }) ?? version.record.storedSize,
             content.isConsistent
-        else {
-            throw .failed(.corruption, "the size of an object's data does not match its record")
-        }
+        else { throw .wrongSize }
         return content
     }
 
+    /// The same as `content(of:manifest:).inlineBytes`, without the list of segments that only parts need.
+    func wholeBytes(of version: FoundVersion, manifest: ManifestRecord?) throws(MetadataReadError) -> ByteBuffer? {
+        guard version.record.flags.allowsEmbedding else { return try content(of: version, manifest: manifest).inlineBytes }
+        let bytes = try inlineBytes(of: version)
+        guard version.record.flags.contains(.isExternal) || bytes.readableBytes == version.record.storedSize else {
+            throw .wrongSize
+        }
+        return bytes
+    }
+
     private func inlineBytes(of version: FoundVersion) throws(MetadataReadError) -> ByteBuffer {
+        if let embedded = version.record.embedded { return embedded }
         let bytes: ByteBuffer?
         do throws(KeyValueStoreError) {
             bytes = try reader.withValue(version.storeKey, in: KeySchema.inline, tier: tier) { bytes in
@@ -160,9 +169,12 @@ extension MetadataReader {
             }
         } catch { throw MetadataReadError(error) }
         if let bytes { return bytes }
-        guard let descriptions = try listedDescriptions(at: version.storeKey) else {
-            throw .failed(.corruption, "an object's inline data is missing")
-        }
+        guard let descriptions = try listedDescriptions(at: version.storeKey) else { throw .missingBytes }
         return ByteBuffer(bytes: descriptions)
     }
+}
+
+extension MetadataReadError {
+    static var missingBytes: MetadataReadError { .failed(.corruption, "an object's inline data is missing") }
+    static var wrongSize: MetadataReadError { .failed(.corruption, "the size of an object's data does not match its record") }
 }

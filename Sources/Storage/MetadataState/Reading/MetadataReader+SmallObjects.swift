@@ -8,13 +8,12 @@ extension MetadataReader {
         }
         let manifest = try manifest(of: version)
         return SmallObject(
-            info: info(version, manifest: manifest, in: bucket), bytes: try content(of: version, manifest: manifest).inlineBytes
-        )
+            info: info(version, manifest: manifest, in: bucket), bytes: try wholeBytes(of: version, manifest: manifest))
     }
 }
 
 extension VersionFlags {
-    /// Whether `inline` holds the whole body, or its description.
+    /// Whether the store holds the whole body, or its description.
     func keepsBody(size: UInt64) -> Bool {
         contains(.isExternal) || size == 0 && !contains(.hasSingleBody)
             || contains(.hasInline) && size <= VersionBody.inlineByteCountMax
@@ -23,12 +22,12 @@ extension VersionFlags {
 
 extension KeyValueCursor {
     /// The version under a cursor in `objects`.
-    func version(isLatest: Bool) throws(MetadataReadError) -> FoundVersion {
+    func version(isLatest: Bool, withBytes: Bool = true) throws(MetadataReadError) -> FoundVersion {
         guard let position = withKey({ KeySchema.versionPosition(in: $0) }) else {
             throw .failed(.corruption, "a version's key is malformed")
         }
-        return FoundVersion(
-            storeKey: copiedKey, position: position, record: try decodeValue(VersionRecord.decode), isLatest: isLatest)
+        let record = try decodeValue { bytes throws(RecordDamage) in try VersionRecord.decode(bytes, withEmbedded: withBytes) }
+        return FoundVersion(storeKey: copiedKey, position: position, record: record, isLatest: isLatest)
     }
 
     /// Of the version under the cursor, whose front is `head`.

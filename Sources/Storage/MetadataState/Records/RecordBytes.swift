@@ -153,6 +153,11 @@ extension [UInt8] {
     @inlinable @inline(__always)
     package mutating func append(copying text: String) { append(copying: text.utf8.span) }
 
+    @inline(__always)
+    mutating func append(copying source: RawSpan) {
+        append(addingCapacity: source.byteCount) { room in unsafe source.withUnsafeBytes { unsafe room.append(bytes: $0) } }
+    }
+
     /// A length of 16 bits, then the bytes. Precondition: at most 65,535 of them (`RecordLimits`, checked before any write).
     package mutating func appendString(_ text: String) {
         append(addingCapacity: 2 + text.utf8.count) { $0.appendString(text) }

@@ -7,12 +7,14 @@ package enum RecordHash {
     package static let key = SipHash128.Key(k0: 0x7275_7374_6673_2d6d, k1: 0x6574_6164_6174_6131)
 
     /// SipHash-2-4-128 over the family's index and the key's length (one little-endian word: index in the low byte), the key, the value.
+    /// A version's embedded bytes are left out, because its body hash stands for them.
     package static func contribution(_ family: ColumnFamily, _ key: [UInt8], _ value: UnsafeRawBufferPointer) -> StateDigest {
         var hash = SipHash128(key: Self.key)
         let header = (UInt64(key.count) << 8 | UInt64(family.index)).littleEndian
         unsafe withUnsafeBytes(of: header) { unsafe hash.update($0) }
         unsafe key.withUnsafeBytes { unsafe hash.update($0) }
-        unsafe hash.update(value)
+        let embeddedByteCount = family.index == KeySchema.objects.index ? unsafe EmbeddedBytes.count(in: value.bytes) : 0
+        unsafe hash.update(UnsafeRawBufferPointer(rebasing: value.dropLast(embeddedByteCount)))
         let sum = hash.value
         return StateDigest(low: UInt64(truncatingIfNeeded: sum), high: UInt64(truncatingIfNeeded: sum >> 64))
     }
@@ -39,7 +41,7 @@ package enum RecordHash {
     }
 }
 
-/// The hash by which a record vouches for the bytes that `inline` holds for it.
+/// The hash by which a record vouches for its inline bytes.
 package enum BodyHash {
     package static let key = SipHash128.Key(k0: 0x7275_7374_6673_2d62, k1: 0x6f64_792d_6861_7331)
 

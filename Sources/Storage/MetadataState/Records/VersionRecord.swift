@@ -1,4 +1,5 @@
 package import BodyIdentity
+package import NIOCore
 
 /// What a version is and where its bytes are.
 package struct VersionFlags: OptionSet, Hashable, Sendable {
@@ -9,14 +10,15 @@ package struct VersionFlags: OptionSet, Hashable, Sendable {
     /// Its version id is `null`, whatever its position.
     package static let isNull = VersionFlags(rawValue: 1)
     package static let isDeleteMarker = VersionFlags(rawValue: 2)
-    /// Bytes are in `inline` under the version's key. (A multipart object has this besides `hasManifest`.)
+    /// The store has its bytes: embedded in the record, or in `inline` under the version's key. (A multipart object has this
+    /// besides `hasManifest`.)
     package static let hasInline = VersionFlags(rawValue: 4)
     /// One stored body, named in the record.
     package static let hasSingleBody = VersionFlags(rawValue: 8)
     /// A manifest under the version's key names the parts and where their bytes are.
     package static let hasManifest = VersionFlags(rawValue: 16)
 
-    /// The bytes in `inline` describe a body that is elsewhere. Always with `hasInline`.
+    /// The inline bytes describe a body that is elsewhere. Always with `hasInline`.
     package static let isExternal = VersionFlags(rawValue: 32)
 
     /// The record names the request that made the version.
@@ -42,8 +44,10 @@ package struct VersionRecord: Hashable, Sendable {
     package var checksum: ObjectChecksum?
     package var owner: Owner
     package var attributes: StoredAttributes
-    /// `BodyHash` of what `inline` holds for this version; 0 without `hasInline`. It ties those bytes into the state digest.
+    /// `BodyHash` of its inline bytes; 0 without `hasInline`. It ties those bytes into the state digest.
     package var bodyHash: UInt64
+    /// Its inline bytes, if the record holds them itself. See `EmbeddedBytes`.
+    package var embedded: ByteBuffer?
     /// With `hasSingleBody`.
     package var bodyID: BodyID?
     /// With `hasToken`.
@@ -55,6 +59,9 @@ package struct VersionRecord: Hashable, Sendable {
     package var protection: ObjectProtection? {
         didSet { if case nil = protection { flags.remove(.hasProtection) } else { flags.insert(.hasProtection) } }
     }
+
+    /// Whether it has inline bytes outside of the record.
+    package var hasSeparateBytes: Bool { flags.contains(.hasInline) && embedded == nil }
 
     /// When it took the place of the version before it.
     package var writtenMilliseconds: UInt64 { modifiedMilliseconds &+ backdatingMilliseconds }
@@ -83,7 +90,7 @@ package struct VersionRecord: Hashable, Sendable {
     }
 
     /// Where the fields of fixed width stand. After them: owner's id, owner's name, storage class, checksum digest, body id, the
-    /// tail of a long tag, token, the rest of the attributes, the protection.
+    /// tail of a long tag, token, the rest of the attributes, the protection. `EmbeddedBytes` adds to any of these layouts.
     package enum Layout {
         package static let version: UInt8 = 2
         /// The record ends in its revision.
@@ -128,9 +135,10 @@ package struct VersionRecord: Hashable, Sendable {
             Layout.headByteCount + owner.canonicalID.utf8.count + owner.displayName.utf8.count + (storageClass?.utf8.count ?? 0)
             + (checksum?.digest.count ?? 0) + KeySchema.bodyIDByteCount + IdempotencyToken.byteCount
             + attributes.encodedByteCountMax + spareByteCount
+        let embeddedByteCount: Int = embedded?.readableBytes ?? 0
         record.removeAll(keepingCapacity: true)
-        record.append(addingCapacity: byteCountMax) { bytes in
-            bytes.append(revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion)
+        record.append(addingCapacity: byteCountMax + EmbeddedBytes.lengthByteCount + embeddedByteCount) { bytes in
+            bytes.append(embeddedByteCount == 0 ? layout : layout | EmbeddedBytes.layoutFlag)
             bytes.append(flags.rawValue)
             bytes.append(checksum?.algorithm.rawValue ?? 0)
             bytes.append((checksum?.kind.rawValue ?? 0) | (etag.isLong ? Layout.longTagFlag : 0))
@@ -143,6 +151,7 @@ package struct VersionRecord: Hashable, Sendable {
             bytes.appendLittleEndian(etag.high)
             bytes.appendLittleEndian(etag.low)
             bytes.appendLittleEndian(bodyHash)
+            if embeddedByteCount > 0 { bytes.appendLittleEndian(UInt16(embeddedByteCount)) }
             bytes.append(copying: owner.canonicalID.utf8.span)
             bytes.append(copying: owner.displayName.utf8.span)
             if let storageClass { bytes.append(copying: storageClass.utf8.span) }
@@ -161,15 +170,25 @@ package struct VersionRecord: Hashable, Sendable {
         }
         protection?.append(to: &record)
         if backdatingMilliseconds != 0 {
-            record[Layout.versionOffset] = isRenamed ? Layout.renamedVersion : Layout.backdatedVersion
             for number in [backdatingMilliseconds, lease, revision] { record.appendLittleEndian(number) }
-            return
+        } else {
+            if lease != 0 { record.appendLittleEndian(lease) }
+            if revision != 0 { record.appendLittleEndian(revision) }
         }
-        if lease != 0 { record.appendLittleEndian(lease) }
-        if revision != 0 { record.appendLittleEndian(revision) }
+        if let embedded { record.append(copying: embedded.readableBytesSpan) }
+    }
+
+    private var layout: UInt8 {
+        if backdatingMilliseconds != 0 { return isRenamed ? Layout.renamedVersion : Layout.backdatedVersion }
+        return revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecord {
+        try decode(bytes, withEmbedded: true)
+    }
+
+    /// - Parameter withEmbedded: false saves a copy. Such a record describes the version, but must not be written or asked for bytes.
+    static func decode(_ bytes: RawSpan, withEmbedded: Bool) throws(RecordDamage) -> VersionRecord {
         let head = try VersionRecordHead.decode(bytes)
         let owner = try head.owner(in: bytes)
         var reader = RecordReader("VersionRecord")
@@ -197,7 +216,7 @@ package struct VersionRecord: Hashable, Sendable {
             token: token)
         if head.flags.contains(.hasProtection) { record.protection = try ObjectProtection(&reader, bytes) }
         (record.revision, record.lease) = head.stamp(in: bytes)
-        let layout = bytes.byte(at: Layout.versionOffset)
+        let layout = head.layout
         if layout >= Layout.backdatedVersion {
             record.isRenamed = layout == Layout.renamedVersion
             record.backdatingMilliseconds = try reader.readUInt64(bytes)
@@ -210,7 +229,14 @@ package struct VersionRecord: Hashable, Sendable {
                 throw RecordDamage("VersionRecord", "its revision or lease is 0")
             }
         }
+        _ = try reader.skip(head.embeddedByteCount, bytes)
         try reader.expectEnd(bytes)
+        if withEmbedded, head.isEmbedded {
+            // The buffer copies the bytes, and does not keep the pointer.
+            record.embedded = unsafe bytes.extracting(head.embeddedRange(in: bytes)).withUnsafeBytes {
+                unsafe ByteBuffer(bytes: $0)
+            }
+        }
         return record
     }
 }

@@ -4,6 +4,8 @@ package import BodyIdentity
 ///
 /// Decoding checks that the texts and the body id lie within the record; the attributes behind them are not looked at.
 package struct VersionRecordHead: Hashable, Sendable {
+    /// Without `EmbeddedBytes.layoutFlag`.
+    let layout: UInt8
     package let flags: VersionFlags
     package let modifiedMilliseconds: UInt64
     package let size: UInt64
@@ -14,23 +16,35 @@ package struct VersionRecordHead: Hashable, Sendable {
     private let ownerIDLength: UInt16
     private let ownerNameLength: UInt16
     private let storageClassLength: UInt16
+    private let embeddedLength: UInt16
 
     package var isDeleteMarker: Bool { flags.contains(.isDeleteMarker) }
     package var isNull: Bool { flags.contains(.isNull) }
+    package var isEmbedded: Bool { embeddedLength != 0 }
+    package var embeddedByteCount: Int { Int(embeddedLength) }
+    /// As in `VersionRecord`.
+    package var hasSeparateBytes: Bool { flags.contains(.hasInline) && !isEmbedded }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> VersionRecordHead {
         typealias Layout = VersionRecord.Layout
         guard bytes.byteCount >= Layout.headByteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
-        guard (Layout.version...Layout.renamedVersion).contains(bytes.byte(at: Layout.versionOffset)) else {
+        let layout = bytes.byte(at: Layout.versionOffset) & ~EmbeddedBytes.layoutFlag
+        guard (Layout.version...Layout.renamedVersion).contains(layout) else {
             throw RecordDamage("VersionRecord", "its layout version is unknown")
         }
         let flags = VersionFlags(rawValue: bytes.byte(at: Layout.flagsOffset))
+        let embeddedByteCount = EmbeddedBytes.count(in: bytes)
+        if layout != bytes.byte(at: Layout.versionOffset) {
+            guard embeddedByteCount > 0, layout != Layout.version, flags.allowsEmbedding else {
+                throw RecordDamage("VersionRecord", "it cannot have these embedded bytes")
+            }
+        }
         let kind = bytes.byte(at: Layout.checksumKindOffset)
         let checksum = try ChecksumCode.read(
             algorithm: bytes.byte(at: Layout.checksumAlgorithmOffset), kind: kind & ~Layout.longTagFlag,
             record: "VersionRecord")
         var head = VersionRecordHead(
-            flags: flags,
+            layout: layout, flags: flags,
             modifiedMilliseconds: bytes.littleEndianUInt64(at: Layout.modifiedOffset),
             size: bytes.littleEndianUInt64(at: Layout.sizeOffset),
             etag: EntityTag(
@@ -41,11 +55,13 @@ package struct VersionRecordHead: Hashable, Sendable {
             bodyHash: bytes.littleEndianUInt64(at: Layout.bodyHashOffset),
             ownerIDLength: bytes.littleEndianUInt16(at: Layout.ownerIDLengthOffset),
             ownerNameLength: bytes.littleEndianUInt16(at: Layout.ownerNameLengthOffset),
-            storageClassLength: bytes.littleEndianUInt16(at: Layout.storageClassLengthOffset))
+            storageClassLength: bytes.littleEndianUInt16(at: Layout.storageClassLengthOffset),
+            embeddedLength: UInt16(truncatingIfNeeded: embeddedByteCount))
         let end = head.bodyIDOffset + (flags.contains(.hasSingleBody) ? 16 : 0)
-        guard end <= bytes.byteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
+        let fieldsEnd = bytes.byteCount - embeddedByteCount
+        guard end <= fieldsEnd else { throw RecordDamage("VersionRecord", "it is truncated") }
         if kind & Layout.longTagFlag != 0 {
-            guard end + 16 <= bytes.byteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
+            guard end + 16 <= fieldsEnd else { throw RecordDamage("VersionRecord", "it is truncated") }
             head.etag.lengthen(bytes.littleEndianUInt64(at: end), bytes.littleEndianUInt64(at: end + 8))
         }
         return head
@@ -54,7 +70,8 @@ package struct VersionRecordHead: Hashable, Sendable {
     // MARK: Where the texts stand
 
     private var ownerIDRange: Range<Int> {
-        VersionRecord.Layout.headByteCount..<VersionRecord.Layout.headByteCount + Int(ownerIDLength)
+        let start = VersionRecord.Layout.headByteCount + (isEmbedded ? EmbeddedBytes.lengthByteCount : 0)
+        return start..<start + Int(ownerIDLength)
     }
     private var ownerNameRange: Range<Int> { ownerIDRange.upperBound..<ownerIDRange.upperBound + Int(ownerNameLength) }
     private var storageClassRange: Range<Int> {
@@ -88,17 +105,17 @@ package struct VersionRecordHead: Hashable, Sendable {
     /// As in `VersionRecord`.
     package func stamp(in bytes: RawSpan) -> (revision: UInt64, lease: UInt64) {
         typealias Layout = VersionRecord.Layout
-        let layout = bytes.byte(at: Layout.versionOffset)
+        let end = bytes.byteCount - embeddedByteCount
         return (
-            layout == Layout.version ? 0 : bytes.littleEndianUInt64(at: bytes.byteCount - 8),
-            layout >= Layout.leasedVersion ? bytes.littleEndianUInt64(at: bytes.byteCount - 16) : 0
+            layout == Layout.version ? 0 : bytes.littleEndianUInt64(at: end - 8),
+            layout >= Layout.leasedVersion ? bytes.littleEndianUInt64(at: end - 16) : 0
         )
     }
 
     /// As in `VersionRecord`.
     package func writtenMilliseconds(in bytes: RawSpan) -> UInt64 {
-        let isBackdated = bytes.byte(at: VersionRecord.Layout.versionOffset) >= VersionRecord.Layout.backdatedVersion
-        return modifiedMilliseconds &+ (isBackdated ? bytes.littleEndianUInt64(at: bytes.byteCount - 24) : 0)
+        guard layout >= VersionRecord.Layout.backdatedVersion else { return modifiedMilliseconds }
+        return modifiedMilliseconds &+ bytes.littleEndianUInt64(at: bytes.byteCount - embeddedByteCount - 24)
     }
 
     /// The stored body of a version with `hasSingleBody`.

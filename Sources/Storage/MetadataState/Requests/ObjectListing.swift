@@ -19,7 +19,9 @@ package struct ListObjects: Hashable, Sendable {
     package enum Detail: Hashable, Sendable {
         case none
         case stamps
-        /// Also `contents`. A page then ends after about a megabyte.
+        /// Also `bodies`. A page then ends after about a megabyte.
+        case bodies
+        /// The same with `contents` for every object.
         case contents
         /// Also `infos`, with the same limit.
         case infos
@@ -69,6 +71,18 @@ package struct ListedObject: Hashable, Sendable {
 package struct ListedStamp: Hashable, Sendable {
     package var revision: UInt64
     package var lease: UInt64
+
+    package init(revision: UInt64, lease: UInt64) { (self.revision, self.lease) = (revision, lease) }
+}
+
+/// Where a page has an object's body.
+package enum ListedBody: Hashable, Sendable {
+    case tooLarge
+    /// In `bodyBytes`.
+    case data(Range<Int>)
+    case description(Range<Int>)
+    /// An index of `contents`, for a version that may be encrypted or has parts.
+    case content(Int)
 }
 
 package struct ListObjectsPage: Hashable, Sendable {
@@ -76,9 +90,12 @@ package struct ListObjectsPage: Hashable, Sendable {
     package var objects = ListedObjects()
     /// These two have one element for each object, or none (`ListObjects.detail`).
     package var stamps: [ListedStamp] = []
-    package var contents: [SmallObject] = []
+    package var bodies: [ListedBody] = []
     /// Likewise, and without parts. Nil for an object that a migration's source cannot describe.
     package var infos: [ObjectInfo?] = []
+    /// What `bodies` refer to.
+    package var bodyBytes: [UInt8] = []
+    package var contents: [SmallObject] = []
     var contentByteCount = 0
     /// In order; each ends with the delimiter.
     package var commonPrefixes: [[UInt8]]

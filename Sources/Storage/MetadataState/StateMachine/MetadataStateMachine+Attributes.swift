@@ -36,7 +36,7 @@ extension MetadataStateMachine {
             let bytes = try Int(object.head.size) - replacedSize(state, writer)
             try requireRoom(in: bucket, bytes: bytes, objects: 0, writer)
         }
-        let content = try adopt(contentOf: object, in: bucket, context, &writer)
+        let content = try adopt(contentOf: object, record, in: bucket, context, &writer)
         spent.copiedByteCount += Int(content.inlineBytes?.byteCount ?? 0)
         record.flags.subtract([.isNull, .hasToken])
         record.token = nil

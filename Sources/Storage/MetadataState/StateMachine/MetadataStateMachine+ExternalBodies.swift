@@ -1,4 +1,5 @@
 import KeyValueStore
+import NIOCore
 
 /// Counts the versions and parts of an account that have each description. When the last one goes, the description enters the
 /// queue of that bucket. If it is used again before it is acknowledged, it leaves the queue.
@@ -11,8 +12,10 @@ extension MetadataStateMachine {
 
     /// The descriptions of an external version, with the sizes of the bodies. None if a list has the references instead.
     private func bodies(
-        of key: [UInt8], _ flags: VersionFlags, size: UInt64, _ writer: DigestingTransaction<some KeyValueTransaction>
+        of key: [UInt8], _ flags: VersionFlags, size: UInt64, embedded: [UInt8]?,
+        _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> [(description: [UInt8], size: UInt64)] {
+        if let embedded { return [(embedded, size)] }
         guard let bytes = try writer.readInline(key) else {
             if flags.contains(.hasManifest), try storedManifest(at: key, writer).record.list != nil { return [] }
             throw .damaged("VersionRecord", "its bytes are missing")
@@ -26,10 +29,14 @@ extension MetadataStateMachine {
 
     /// After an external version and its content were written.
     mutating func referToBodies(
-        of key: [UInt8], _ flags: VersionFlags, account: String, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+        of key: [UInt8], _ record: borrowing VersionRecord, account: String,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
         guard handedOverKey == nil, coordination?.hasCounted(key) == true else { return }
-        for body in try bodies(of: key, flags, size: 0, writer) { try refer(to: body.description, account: account, &writer) }
+        let embedded = record.embedded.map { Array(buffer: $0) }
+        for body in try bodies(of: key, record.flags, size: 0, embedded: embedded, writer) {
+            try refer(to: body.description, account: account, &writer)
+        }
     }
 
     /// Before the content of a version is removed or overwritten.
@@ -39,7 +46,8 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) {
         guard version.head.flags.contains(.isExternal), let isCounted = coordination?.hasCounted(version.key) else { return }
         if version.key == handedOverKey { return }
-        for body in try bodies(of: version.key, version.head.flags, size: version.head.size, writer) {
+        let head = version.head
+        for body in try bodies(of: version.key, head.flags, size: head.size, embedded: version.embeddedDescription, writer) {
             try release(body, of: state.objectKey, in: state.bucket, isCounted: isCounted, context, &writer)
         }
     }
@@ -141,7 +149,11 @@ extension MetadataStateMachine {
         guard let start = coordination?.censusKey, !start.isEmpty else { return .done }
         var found: [(key: [UInt8], description: [UInt8])] = []
         var (next, versionCount, byteCount): ([UInt8], Int, Int) = ([], 0, 0)
-        try writer.scan(KeySchema.objects, from: start, to: [0xFF], VersionRecordHead.decode) {
+        func decode(_ bytes: RawSpan) throws(RecordDamage) -> (flags: VersionFlags, embedded: [UInt8]?) {
+            let head = try VersionRecordHead.decode(bytes)
+            return (head.flags, head.embeddedDescription(in: bytes))
+        }
+        try writer.scan(KeySchema.objects, from: start, to: [0xFF], decode) {
             (key, stored) throws(ApplyStop) in
             guard max(versionCount, found.count) < Self.censusStep.versionCount, byteCount < Self.censusStep.byteCount else {
                 next = key
@@ -149,7 +161,7 @@ extension MetadataStateMachine {
             }
             versionCount += 1
             guard stored.record.flags.contains(.isExternal) else { return true }
-            for body in try bodies(of: key, stored.record.flags, size: 0, writer) {
+            for body in try bodies(of: key, stored.record.flags, size: 0, embedded: stored.record.embedded, writer) {
                 found.append((key, body.description))
                 byteCount += body.description.count
             }

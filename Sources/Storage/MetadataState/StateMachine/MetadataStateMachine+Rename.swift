@@ -36,7 +36,7 @@ extension MetadataStateMachine {
         guard var record = try writer.read(object.key, in: KeySchema.objects, VersionRecord.decode)?.record else {
             throw .damaged("VersionRecord", "it cannot be read again")
         }
-        let content = try adopt(contentOf: object, in: bucket, context, &writer)
+        let content = try adopt(contentOf: object, record, in: bucket, context, &writer)
         record.flags.subtract([.isNull, .hasToken])
         if record.lease != 0, try !followsRename(lease: record.lease, context, writer) { record.lease = 0 }
         record.token = request.token

@@ -25,7 +25,10 @@ extension MetadataStateMachine {
         let state = try keyState(bucket, request.key, writer)
         if request.versionID == nil, state.object == nil { return .read(nil) }
         let object = try existingVersion(request.versionID, state, writer)
-        guard let record = try writer.read(object.key, in: KeySchema.objects, { $0.copy(0..<$0.byteCount) })?.record else {
+        func split(_ bytes: RawSpan) -> (fields: [UInt8], embedded: [UInt8]?) {
+            (EmbeddedBytes.removed(from: bytes), request.withBody ? object.head.embedded(in: bytes) : nil)
+        }
+        guard let (record, embedded) = try writer.read(object.key, in: KeySchema.objects, split)?.record else {
             throw .damaged("VersionRecord", "it cannot be read again")
         }
         let flags = object.head.flags
@@ -37,6 +40,8 @@ extension MetadataStateMachine {
                     throw .damaged("PartList", "its descriptions are missing")
                 }
                 result.body = stored.record
+            } else if let embedded {
+                result.body = embedded
             } else if flags.contains(.hasInline) {
                 guard let body = try writer.readInline(object.key) else {
                     throw .damaged("VersionRecord", "its bytes are missing")

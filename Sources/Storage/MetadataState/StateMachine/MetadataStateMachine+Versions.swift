@@ -6,7 +6,8 @@ import NIOCore
 /// passed around a lot.
 final class StoredVersion: Sendable {
     fileprivate typealias Front = (
-        head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int
+        head: VersionRecordHead, bodyID: BodyID?, stamp: (revision: UInt64, lease: UInt64), weightWithoutKey: Int,
+        embeddedDescription: [UInt8]?
     )
 
     /// Its key in `objects`, `manifests` and `inline`.
@@ -19,6 +20,7 @@ final class StoredVersion: Sendable {
     let lease: UInt64
     /// See `RecordWeight.ofVersion`.
     let weight: Int
+    let embeddedDescription: [UInt8]?
 
     fileprivate init(_ key: [UInt8], _ position: CommitPosition, _ stored: Stored<Front>) {
         self.key = key
@@ -29,6 +31,7 @@ final class StoredVersion: Sendable {
         revision = stored.record.stamp.revision == 0 ? stored.contribution.legacyRevision : stored.record.stamp.revision
         lease = stored.record.stamp.lease
         weight = key.count + stored.record.weightWithoutKey
+        embeddedDescription = stored.record.embeddedDescription
     }
 }
 
@@ -148,14 +151,15 @@ extension MetadataStateMachine {
         _ bytes: RawSpan
     ) throws(RecordDamage) -> StoredVersion.Front {
         let head = try VersionRecordHead.decode(bytes)
-        return (head, head.bodyID(in: bytes), head.stamp(in: bytes), RecordWeight.ofVersion(keyByteCount: 0, bytes))
+        let weight = RecordWeight.ofVersion(keyByteCount: 0, bytes)
+        return (head, head.bodyID(in: bytes), head.stamp(in: bytes), weight, head.embeddedDescription(in: bytes))
     }
 
     // MARK: Placing
 
     /// Writes a version as the key's newest one, and removes the one that it replaces. Nothing is refused from here on.
     ///
-    /// - Parameter record: all but its revision and whether it is the null version, which are added.
+    /// - Parameter record: all but its revision, its embedded bytes and whether it is the null version, which are added.
     /// - Parameter weighs: charges the weight of the two records, for a change that has no `Meter`.
     /// - Returns: the id that the version has.
     mutating func place(
@@ -183,11 +187,12 @@ extension MetadataStateMachine {
         change.addVersion(size: record.size)
 
         record.revision = nextRevision(context)
+        let separateBytes = record.embedIfSmall(content.inlineBytes?.keptBytes, by: rules)
         try attach(state, to: record.lease, &writer)
         let isSameKey = isUnversioned && replaced != nil
         if let replaced {
             change.removeVersion(size: replaced.head.size)
-            let keepsInline = isSameKey && record.flags.contains(.hasInline) && content.link == nil
+            let keepsInline = isSameKey && record.hasSeparateBytes && content.link == nil
             try dropContent(of: replaced, state, keepsInline: keepsInline, context, &writer, &effects)
             if !isSameKey { writer.delete(replaced.key, in: KeySchema.objects, removing: replaced.contribution) }
         }
@@ -198,8 +203,9 @@ extension MetadataStateMachine {
             change.weight = weight - (replaced?.weight ?? 0)
         }
         writer.put(encoded, for: key, in: KeySchema.objects, replacing: isSameKey ? replaced?.contribution : nil)
-        try putContent(content, record, key, &writer, &effects)
-        if record.flags.contains(.isExternal) { try referToBodies(of: key, record.flags, account: state.bucket.owner, &writer) }
+        unsafe separateBytes?.withUnsafeReadableBytes { unsafe writer.putInline($0, for: key) }
+        try putReferences(content, record, key, &writer, &effects)
+        if record.flags.contains(.isExternal) { try referToBodies(of: key, record, account: state.bucket.owner, &writer) }
         try count(change, in: state.bucket, &writer)
         let versionID = record.flags.versionID(at: position)
         keep(
@@ -209,13 +215,11 @@ extension MetadataStateMachine {
         return versionID
     }
 
-    private mutating func putContent(
+    /// Writes what leads to its stored bodies and its parts.
+    private mutating func putReferences(
         _ content: NewContent, _ record: borrowing VersionRecord, _ key: [UInt8],
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        if let bytes = content.inlineBytes?.keptBytes, record.flags.contains(.hasInline) {
-            unsafe bytes.withUnsafeReadableBytes { unsafe writer.putInline($0, for: key) }
-        }
         if let id = record.bodyID {
             if content.sharesBodies {
                 try share(id, &writer)
@@ -299,7 +303,7 @@ extension MetadataStateMachine {
         of version: StoredVersion, keepsInline: Bool,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        if version.head.flags.contains(.hasInline), !keepsInline { writer.deleteInline(version.key) }
+        if version.head.hasSeparateBytes, !keepsInline { writer.deleteInline(version.key) }
         if let bodyID = version.bodyID { try removeReference(to: bodyID, &writer, &effects) }
         guard version.head.flags.contains(.hasManifest) else { return }
         guard let manifest = try writer.read(version.key, in: KeySchema.manifests, ManifestRecord.decode) else {
@@ -334,7 +338,7 @@ extension MetadataStateMachine {
 }
 
 extension VersionBody {
-    /// What stands in `inline`.
+    /// What the store keeps of it.
     fileprivate var keptBytes: ByteBuffer? {
         switch self {
         case .inline(let bytes), .external(let bytes, _): bytes

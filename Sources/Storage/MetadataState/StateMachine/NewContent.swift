@@ -7,7 +7,7 @@ import NIOCore
 /// Something unreadable never replaces something readable. A body that comes with its operation is durable, but one that the state
 /// already has may have been lost. So `adopt` is the only way to make content of such bodies, and `place` takes nothing else.
 struct NewContent {
-    /// Under the version's key in `inline`; `nil`: nothing there.
+    /// `place` decides where they go. Nil: there are none.
     var inlineBytes: VersionBody?
     fileprivate(set) var manifest: ManifestRecord?
     /// Is stored instead of the manifest. Its list already counts the new version.
@@ -41,7 +41,7 @@ extension MetadataStateMachine {
 
     /// The content of a version, for another one. Nothing may be refused afterwards.
     mutating func adopt(
-        contentOf version: StoredVersion, in bucket: BucketView, _ context: ChangeContext,
+        contentOf version: StoredVersion, _ record: borrowing VersionRecord, in bucket: BucketView, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> NewContent {
         let flags = version.head.flags
@@ -55,7 +55,9 @@ extension MetadataStateMachine {
         } else if flags.contains(.hasManifest) {
             content.manifest = ManifestRecord(upload: upload, parts: try loadManifest(at: version.key, writer).parts)
         }
-        if flags.contains(.hasInline) {
+        if let bytes = record.embedded {
+            content.inlineBytes = .inline(bytes)
+        } else if flags.contains(.hasInline) {
             guard let bytes = try writer.readInline(version.key) else {
                 throw .damaged("VersionRecord", "its bytes are missing")
             }

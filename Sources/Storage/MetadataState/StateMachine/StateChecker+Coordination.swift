@@ -1,4 +1,5 @@
 import KeyValueStore
+import NIOCore
 
 /// Compares stored counts with what they count, in constant memory: each thing adds a hash of its counter's key, and each counter
 /// subtracts that hash as often as it says.
@@ -90,8 +91,11 @@ extension StateChecker {
         }
         guard isExternal else { return }
         let hasParts = record.flags.contains(.hasManifest)
-        let descriptions: [[UInt8]]? = try read(key, in: KeySchema.inline) { bytes throws(RecordDamage) in
-            hasParts ? try ExternalParts.descriptions(in: bytes) : [bytes.copy(0..<bytes.byteCount)]
+        var descriptions: [[UInt8]]? = record.embedded.map { [Array(buffer: $0)] }
+        if record.hasSeparateBytes {
+            descriptions = try read(key, in: KeySchema.inline) { bytes throws(RecordDamage) in
+                hasParts ? try ExternalParts.descriptions(in: bytes) : [bytes.copy(0..<bytes.byteCount)]
+            }
         }
         guard let descriptions else { return }
         if hasParts, descriptions.count != Int(record.etag.partCount) {

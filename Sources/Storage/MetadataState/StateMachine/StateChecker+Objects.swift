@@ -1,5 +1,6 @@
 import BodyIdentity
 import KeyValueStore
+import NIOCore
 
 extension StateChecker {
     /// The versions of one key as they pass by, newest first, and the bucket's figures so far.
@@ -114,6 +115,10 @@ extension StateChecker {
         if !hasContent, record.size != 0 { problem("its content is missing") }
 
         var (inline, manifest) = (inline, ManifestRecord?.none)
+        if let embedded = record.embedded {
+            if inline != nil { problem("it has content twice") }
+            inline = unsafe embedded.withUnsafeReadableBytes { unsafe (byteCount: $0.count, hash: BodyHash.hash($0)) }
+        }
         let stored = flags.contains(.hasManifest) ? try read(key, in: KeySchema.manifests, StoredManifest.decode) : nil
         if case .whole(let whole)? = stored { manifest = whole }
         if case .link(let link)? = stored {
