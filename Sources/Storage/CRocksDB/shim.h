@@ -50,15 +50,12 @@ rocksdb_pinnableslice_t *rocksdb_get_pinned_cf(
     rocksdb_t *, const rocksdb_readoptions_t *, rocksdb_column_family_handle_t *, const char *, size_t, char **);
 void rocksdb_iter_destroy(rocksdb_iterator_t *);
 void rocksdb_iter_get_error(const rocksdb_iterator_t *, char **);
-const char *rocksdb_iter_key(const rocksdb_iterator_t *, size_t *);
 void rocksdb_iter_next(rocksdb_iterator_t *);
 void rocksdb_iter_prev(rocksdb_iterator_t *);
 void rocksdb_iter_seek(rocksdb_iterator_t *, const char *, size_t);
 void rocksdb_iter_seek_for_prev(rocksdb_iterator_t *, const char *, size_t);
 void rocksdb_iter_seek_to_first(rocksdb_iterator_t *);
 void rocksdb_iter_seek_to_last(rocksdb_iterator_t *);
-unsigned char rocksdb_iter_valid(const rocksdb_iterator_t *);
-const char *rocksdb_iter_value(const rocksdb_iterator_t *, size_t *);
 rocksdb_lru_cache_options_t *rocksdb_lru_cache_options_create(void);
 void rocksdb_lru_cache_options_destroy(rocksdb_lru_cache_options_t *);
 void rocksdb_lru_cache_options_set_capacity(rocksdb_lru_cache_options_t *, size_t);

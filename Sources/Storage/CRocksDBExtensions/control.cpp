@@ -311,6 +311,18 @@ size_t crocksdb_end_counting_skips() {
     return counters->internal_delete_skipped_count + counters->internal_key_skipped_count;
 }
 
+bool crocksdb_iter_record(const rocksdb_iterator_t *iterator, crocksdb_record *record) {
+    if (!iterator->rep->Valid()) return false;
+    const rocksdb::Slice key = iterator->rep->key(), value = iterator->rep->value();
+    *record = {key.data(), key.size(), value.data(), value.size()};
+    // In a block the next record follows the value, and the processor does not foresee such a jump. Prefetching never faults.
+    if (value.size() > 256) {
+        const uintptr_t end = reinterpret_cast<uintptr_t>(value.data()) + value.size();
+        for (uintptr_t at = end; at < end + 256; at += 64) __builtin_prefetch(reinterpret_cast<const void *>(at));
+    }
+    return true;
+}
+
 const char *crocksdb_iter_gave_up_at(rocksdb_iterator_t *iterator, size_t *count) {
     const char *key = nullptr;
     if (!iterator->rep->status().IsIncomplete() || copyPosition(*iterator->rep, &key, count).ok()) return key;

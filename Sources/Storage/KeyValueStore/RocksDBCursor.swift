@@ -25,6 +25,8 @@ import Synchronization
     private var bounds = unsafe UnsafeMutableRawBufferPointer(start: nil, count: 0)
     private var upperBound: [UInt8]?
     @safe @exclusivity(unchecked) private var position = CursorPosition.unpositioned
+    /// While it `isValid`.
+    @exclusivity(unchecked) private var record = unsafe crocksdb_record()
     /// Set if this cursor reports the long runs that it skips. `end` is the key to report if no record follows a run.
     private let sampling: (hints: DeletedRunHints, end: [UInt8])?
     private let isSampled: Bool
@@ -144,18 +146,14 @@ import Synchronization
     @usableFromInline
     var key: UnsafeRawBufferPointer {
         precondition(isValid, "the cursor stands on no record")
-        var count = 0
-        let start = unsafe rocksdb_iter_key(iterator, &count)
-        return unsafe UnsafeRawBufferPointer(start: start, count: count)
+        return unsafe UnsafeRawBufferPointer(start: record.key, count: record.key_count)
     }
 
     /// Valid until the cursor moves.
     @usableFromInline
     var value: UnsafeRawBufferPointer {
         precondition(isValid, "the cursor stands on no record")
-        var count = 0
-        let start = unsafe rocksdb_iter_value(iterator, &count)
-        return unsafe UnsafeRawBufferPointer(start: start, count: count)
+        return unsafe UnsafeRawBufferPointer(start: record.value, count: record.value_count)
     }
 
     @inline(__always)
@@ -202,7 +200,15 @@ import Synchronization
         if let start, skippedCount >= DeletedRun.entryCountMin {
             database.runHints[jumping.familyIndex]?.add(start, from: .cursor)
         }
-        return unsafe rocksdb_iter_valid(iterator) != 0
+        return loadRecord()
+    }
+
+    /// - Returns: whether the iterator is on one.
+    private func loadRecord() -> Bool {
+        var found = unsafe crocksdb_record()
+        guard unsafe crocksdb_iter_record(iterator, &found) else { return false }
+        unsafe record = found
+        return true
     }
 
     private func keyGivenUpAt() -> [UInt8]? {
@@ -215,7 +221,7 @@ import Synchronization
     /// An iterator that is not valid has reached the end *or* failed: only its status tells them apart.
     private func land(otherwise end: CursorPosition) throws(KeyValueStoreError) {
         defer { if isSampled { reportSkips() } }
-        if unsafe rocksdb_iter_valid(iterator) != 0 || finishMove(isForward: end == .afterLast) {
+        if loadRecord() || finishMove(isForward: end == .afterLast) {
             position = .onRecord
             return
         }

@@ -88,6 +88,17 @@ bool crocksdb_table_fails_with(const char *path, const char *text);
 void crocksdb_begin_counting_skips(void);
 size_t crocksdb_end_counting_skips(void);
 
+// The record under an iterator, valid until it moves.
+typedef struct {
+    const char *key;
+    size_t key_count;
+    const char *value;
+    size_t value_count;
+} crocksdb_record;
+
+// Returns false if the iterator is on no record. After a long value, it also lets the processor load the start of the next record.
+bool crocksdb_iter_record(const rocksdb_iterator_t *iterator, crocksdb_record *record);
+
 // The key at which an iterator exceeded `max_skippable_internal_keys`, or null if it did not. The caller frees it.
 const char *crocksdb_iter_gave_up_at(rocksdb_iterator_t *iterator, size_t *count);
 
