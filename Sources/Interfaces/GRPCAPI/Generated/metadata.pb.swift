@@ -1102,6 +1102,45 @@ package nonisolated struct RPCRenamePrefixResponse: Sendable {
   package init() {}
 }
 
+package nonisolated struct RPCDeletePrefixRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  /// Must not be empty, so that a forgotten field cannot empty the bucket.
+  package var prefix: String = String()
+
+  /// Deletes only keys that sort after this one. Pass the `next_start_after` of the previous response.
+  package var startAfter: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+package nonisolated struct RPCDeletePrefixResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The number of objects that this call found and deleted, or hid behind delete markers.
+  package var count: UInt32 = 0
+
+  package var appliedIndex: UInt64 = 0
+
+  /// More objects may have the prefix.
+  package var hasMore: Bool = false
+
+  /// The `start_after` of the next call. It may be empty even if `has_more` is set.
+  package var nextStartAfter: String = String()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct RPCSetObjectTagsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -4215,6 +4254,91 @@ nonisolated extension RPCRenamePrefixResponse: SwiftProtobuf.Message, SwiftProto
   package static func ==(lhs: RPCRenamePrefixResponse, rhs: RPCRenamePrefixResponse) -> Bool {
     if lhs.count != rhs.count {return false}
     if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCDeletePrefixRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DeletePrefixRequest"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}prefix\0\u{3}start_after\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.prefix) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.startAfter) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.prefix.isEmpty {
+      try visitor.visitSingularStringField(value: self.prefix, fieldNumber: 2)
+    }
+    if !self.startAfter.isEmpty {
+      try visitor.visitSingularStringField(value: self.startAfter, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCDeletePrefixRequest, rhs: RPCDeletePrefixRequest) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.prefix != rhs.prefix {return false}
+    if lhs.startAfter != rhs.startAfter {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension RPCDeletePrefixResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DeletePrefixResponse"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}count\0\u{3}applied_index\0\u{3}has_more\0\u{3}next_start_after\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.count) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.appliedIndex) }()
+      case 3: try { try decoder.decodeSingularBoolField(value: &self.hasMore) }()
+      case 4: try { try decoder.decodeSingularStringField(value: &self.nextStartAfter) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.count != 0 {
+      try visitor.visitSingularUInt32Field(value: self.count, fieldNumber: 1)
+    }
+    if self.appliedIndex != 0 {
+      try visitor.visitSingularUInt64Field(value: self.appliedIndex, fieldNumber: 2)
+    }
+    if self.hasMore != false {
+      try visitor.visitSingularBoolField(value: self.hasMore, fieldNumber: 3)
+    }
+    if !self.nextStartAfter.isEmpty {
+      try visitor.visitSingularStringField(value: self.nextStartAfter, fieldNumber: 4)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: RPCDeletePrefixResponse, rhs: RPCDeletePrefixResponse) -> Bool {
+    if lhs.count != rhs.count {return false}
+    if lhs.appliedIndex != rhs.appliedIndex {return false}
+    if lhs.hasMore != rhs.hasMore {return false}
+    if lhs.nextStartAfter != rhs.nextStartAfter {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

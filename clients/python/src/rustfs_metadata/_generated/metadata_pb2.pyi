@@ -274,6 +274,28 @@ class DeleteObjectResponse(_message.Message):
     version_id: str
     def __init__(self, version_id: _Optional[str] = ..., is_delete_marker: bool = ..., applied_index: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
 
+class DeletePrefixRequest(_message.Message):
+    __slots__ = ["bucket", "prefix", "start_after"]
+    BUCKET_FIELD_NUMBER: _ClassVar[int]
+    PREFIX_FIELD_NUMBER: _ClassVar[int]
+    START_AFTER_FIELD_NUMBER: _ClassVar[int]
+    bucket: str
+    prefix: str
+    start_after: str
+    def __init__(self, bucket: _Optional[str] = ..., prefix: _Optional[str] = ..., start_after: _Optional[str] = ...) -> None: ...
+
+class DeletePrefixResponse(_message.Message):
+    __slots__ = ["applied_index", "count", "has_more", "next_start_after"]
+    APPLIED_INDEX_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    HAS_MORE_FIELD_NUMBER: _ClassVar[int]
+    NEXT_START_AFTER_FIELD_NUMBER: _ClassVar[int]
+    applied_index: int
+    count: int
+    has_more: bool
+    next_start_after: str
+    def __init__(self, count: _Optional[int] = ..., applied_index: _Optional[int] = ..., has_more: bool = ..., next_start_after: _Optional[str] = ...) -> None: ...
+
 class DownloadObjectRequest(_message.Message):
     __slots__ = ["as_of", "bucket", "key", "length", "offset", "read", "version_id"]
     AS_OF_FIELD_NUMBER: _ClassVar[int]
