@@ -28,10 +28,9 @@ struct FutureDates {
     ) throws(MetadataReadError) -> LookingBack.Finding {
         if let known, known.indexes.contains(index) { return known.finding }
         guard let history = try metadata.changeHistory() else { return .unknown }
-        var cursor = try metadata.cursor(
-            in: KeySchema.changes, from: KeySchema.change(history.start), to: KeySchema.pastChanges)
+        var cursor = try ChangeCursor(metadata, from: history.start)
         guard let first = try Change(under: cursor) else { return .unknown }
-        do throws(KeyValueStoreError) { try cursor.seekToLast() } catch { throw MetadataReadError(error) }
+        try cursor.seekToLast()
         guard let last = try Change(under: cursor) else { return .unknown }
 
         let next = try neighbour(of: index, towards: max(index, last.index), &cursor)
@@ -52,10 +51,10 @@ struct FutureDates {
         let index: UInt64
         let date: UInt64
 
-        init?(under cursor: some KeyValueCursor) throws(MetadataReadError) {
-            guard cursor.isValid, let position = cursor.withKey({ KeySchema.changePosition(in: $0) }) else { return nil }
+        init?(under cursor: ChangeCursor<some KeyValueReader>) throws(MetadataReadError) {
+            guard let position = cursor.position else { return nil }
             index = position.index
-            date = try cursor.decodeValue(ChangeRecord.decode).timestamp
+            date = try cursor.record().timestamp
         }
     }
 
@@ -63,7 +62,7 @@ struct FutureDates {
     ///
     /// The row may have millions of changes, so it doubles its steps until it has left the row, and then halves them.
     private func neighbour(
-        of index: UInt64, towards limit: UInt64, _ cursor: inout some KeyValueCursor
+        of index: UInt64, towards limit: UInt64, _ cursor: inout ChangeCursor<some KeyValueReader>
     ) throws(MetadataReadError) -> Change? {
         let isForward = limit > index
         var found: Change?
@@ -71,10 +70,7 @@ struct FutureDates {
         var (inside, outside) = (UInt64(0), max(index, limit) - min(index, limit) + 1)
         while outside - inside > 1 {
             let distance = found == nil ? min(2 * inside + 1, outside - 1) : inside + (outside - inside) / 2
-            let position = CommitPosition(index: isForward ? index + distance : index - distance, offset: 0)
-            do throws(KeyValueStoreError) { try cursor.seek(to: KeySchema.change(position)) } catch {
-                throw MetadataReadError(error)
-            }
+            try cursor.seek(toIndex: isForward ? index + distance : index - distance)
             if let change = try Change(under: cursor), !isFuture(change.date), isForward || change.index < index {
                 (found, outside) = (change, distance)
             } else {

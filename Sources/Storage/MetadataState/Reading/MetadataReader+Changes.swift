@@ -84,21 +84,17 @@ extension MetadataReader {
         var page = ListChangesPage(changes: [], history: history.id, end: end, isLast: true)
         if request.maxChanges == 0 { return page }
         var (passedCount, byteCount) = (0, 0)
-        var cursor = try cursor(
-            in: KeySchema.changes, from: KeySchema.change(request.after?.next ?? history.start), to: KeySchema.pastChanges)
-        while cursor.isValid {
-            guard let position = cursor.withKey({ KeySchema.changePosition(in: $0) }) else {
-                throw .failed(.corruption, "a change's key is malformed")
-            }
+        var cursor = try ChangeCursor(self, from: request.after?.next ?? history.start)
+        while let position = cursor.position {
             guard page.changes.count < request.maxChanges, byteCount < Self.pageByteCountMax, passedCount < Self.passedCountMax
             else {
                 page.isLast = false
                 return page
             }
-            let record = try cursor.decodeValue(ChangeRecord.decode)
+            let record = try cursor.record()
             if request.wants(record) {
                 page.changes.append(ListedChange(position: position, record: record))
-                byteCount += cursor.withValue { $0.byteCount }
+                byteCount += cursor.byteCount
             } else {
                 passedCount += 1
             }
@@ -120,21 +116,18 @@ extension MetadataReader {
         keepingByteCount byteCount: UInt64, without expired: ExpiredChanges, sparingAfter index: UInt64 = .max
     ) throws(MetadataReadError) -> CommitPosition? {
         guard let history = try changeHistory() else { return nil }
-        var cursor = try cursor(in: KeySchema.changes, from: KeySchema.change(history.start), to: KeySchema.pastChanges)
-        guard cursor.isValid else { return nil }
-        do throws(KeyValueStoreError) { try cursor.seekToLast() } catch { throw MetadataReadError(error) }
-        let last = try cursor.decodeValue(ChangeRecord.decode)
-        let end = last.precedingByteCount + cursor.withValue { UInt64($0.byteCount) }
-        guard let lastIndex = cursor.withKey({ KeySchema.changePosition(in: $0) })?.index else { return nil }
+        var cursor = try ChangeCursor(self, from: history.start)
+        try cursor.seekToLast()
+        guard let lastIndex = cursor.position?.index else { return nil }
+        let end = try cursor.record().precedingByteCount + UInt64(cursor.byteCount)
         // The first index from which on everything is kept: below it, and at `high`, that is known.
         var (low, high) = (history.start.index, min(lastIndex, index) + 1)
         while low < high {
             let middle = low + (high - low) / 2
-            let key = KeySchema.change(CommitPosition(index: middle, offset: 0))
-            do throws(KeyValueStoreError) { try cursor.seek(to: key) } catch { throw MetadataReadError(error) }
+            try cursor.seek(toIndex: middle)
             let isKept: Bool
-            if cursor.isValid, let position = cursor.withKey({ KeySchema.changePosition(in: $0) }) {
-                let record = try cursor.decodeValue(ChangeRecord.decode)
+            if let position = cursor.position {
+                let record = try cursor.record()
                 isKept = end - record.precedingByteCount <= byteCount && position.index > expired.index
             } else {
                 isKept = true
@@ -142,12 +135,10 @@ extension MetadataReader {
             if isKept { high = middle } else { low = middle + 1 }
         }
         // One by one, because dates need not ascend: a change that a wrong clock has dated long ago must not take newer ones with it.
-        do throws(KeyValueStoreError) { try cursor.seek(to: KeySchema.change(CommitPosition(index: low, offset: 0))) } catch {
-            throw MetadataReadError(error)
-        }
+        try cursor.seek(toIndex: low)
         for _ in 0..<Self.datedCountMax {
-            guard cursor.isValid, let position = cursor.withKey({ KeySchema.changePosition(in: $0) }),
-                position.index <= expired.datedIndex, try cursor.decodeValue(ChangeRecord.decode).timestamp < expired.before
+            guard let position = cursor.position, position.index <= expired.datedIndex,
+                try cursor.record().timestamp < expired.before
             else { break }
             low = position.index + 1
             try cursor.step()

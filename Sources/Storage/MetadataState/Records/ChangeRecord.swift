@@ -102,7 +102,7 @@ package struct ChangeRecord: Hashable, Sendable {
     private let revisedLayout: UInt8
     /// Milliseconds UTC.
     package var timestamp: UInt64
-    /// Of all records before this one in its history.
+    /// Of all records before this one in its history. What pages add is left out, because it differs between members.
     package var precedingByteCount: UInt64
     package var cause: ChangeCause
     package var bucket: String
@@ -154,54 +154,51 @@ package struct ChangeRecord: Hashable, Sendable {
     /// From the layout version to the end of a long ETag, the longest version id, and three lengths. To write more than is counted traps.
     private static let fixedByteCountMax = 78 + (1 + KeySchema.positionByteCount) + 3 * 2
 
-    package func encode() -> [UInt8] {
-        var record: [UInt8] = []
-        encode(into: &record)
-        return record
+    /// The room that `append` needs.
+    var byteCountMax: Int {
+        var count = Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
+        if !tags.isEmpty { count += tags.encodedByteCount }
+        if let formerRules { count += 2 + formerRules.owner.utf8.count + 4 + formerRules.document.count }
+        return count
     }
 
-    /// Replaces the array's bytes, and reuses its memory.
-    func encode(into record: inout [UInt8]) {
-        let byteCountMax =
-            Self.fixedByteCountMax + bucket.utf8.count + key.count + cause.actor.utf8.count
-            + (tags.isEmpty ? 0 : tags.encodedByteCount)
-        record.removeAll(keepingCapacity: true)
-        record.append(addingCapacity: byteCountMax) { bytes in
-            bytes.append(revision == 0 ? Self.layoutVersion : revisedLayout)
-            if revision != 0 { bytes.appendLittleEndian(revision) }
-            bytes.append(kind.rawValue)
-            bytes.append(cause.means.rawValue)
-            bytes.appendLittleEndian(timestamp)
-            bytes.appendLittleEndian(precedingByteCount)
-            bytes.appendLittleEndian(bucketID.value)
-            bytes.appendLittleEndian(size)
-            bytes.appendLittleEndian(etag.high)
-            bytes.appendLittleEndian(etag.low)
-            bytes.appendLittleEndian(etag.partCount)
-            if etag.isLong {
-                bytes.append(EntityTag.tailMark)
-                etag.appendTail(to: &bytes)
-            }
-            switch versionID {
-            case nil: bytes.append(0)
-            case .null?: bytes.append(1)
-            case .version(let position)?:
-                bytes.append(2)
-                bytes.appendLittleEndian(position.index)
-                bytes.appendLittleEndian(position.offset)
-            }
-            bytes.appendString(bucket)
-            bytes.appendLittleEndian(UInt16(key.count))
-            bytes.append(copying: key.span)
-            bytes.appendString(cause.actor)
-            if !tags.isEmpty { tags.appendRecord(to: &bytes) }
+    package func encode() -> [UInt8] { [UInt8](byteCountMax: byteCountMax) { append(to: &$0) } }
+
+    func append(to bytes: inout OutputSpan<UInt8>) {
+        bytes.append(revision != 0 ? revisedLayout : formerRules === nil ? Self.layoutVersion : Self.rulesLayoutVersion)
+        if revision != 0 { bytes.appendLittleEndian(revision) }
+        bytes.append(kind.rawValue)
+        bytes.append(cause.means.rawValue)
+        bytes.appendLittleEndian(timestamp)
+        bytes.appendLittleEndian(precedingByteCount)
+        bytes.appendLittleEndian(bucketID.value)
+        bytes.appendLittleEndian(size)
+        bytes.appendLittleEndian(etag.high)
+        bytes.appendLittleEndian(etag.low)
+        bytes.appendLittleEndian(etag.partCount)
+        if etag.isLong {
+            bytes.append(EntityTag.tailMark)
+            etag.appendTail(to: &bytes)
         }
+        switch versionID {
+        case nil: bytes.append(0)
+        case .null?: bytes.append(1)
+        case .version(let position)?:
+            bytes.append(2)
+            bytes.appendLittleEndian(position.index)
+            bytes.appendLittleEndian(position.offset)
+        }
+        bytes.appendString(bucket)
+        bytes.appendLittleEndian(UInt16(key.count))
+        bytes.append(copying: key.span)
+        bytes.appendString(cause.actor)
+        if !tags.isEmpty { tags.appendRecord(to: &bytes) }
         guard let formerRules else { return }
         precondition(revision == 0 && tags.isEmpty, "a change to a bucket has neither")
-        record[0] = Self.rulesLayoutVersion
-        record.appendString(formerRules.owner)
-        record.appendLittleEndian(UInt32(formerRules.document.count))
-        record += formerRules.document
+        let document = formerRules.document
+        bytes.appendString(formerRules.owner)
+        bytes.appendLittleEndian(UInt32(document.count))
+        bytes.append(copying: document.span)
     }
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> ChangeRecord {

@@ -32,7 +32,7 @@ extension KeySchema {
         trailingPosition(in: key).map { UploadID(position: $0) }
     }
 
-    /// A key of `changes`.
+    /// A key of `changes`, which names the last change of its page.
     package static func changePosition(in key: RawSpan) -> CommitPosition? {
         guard key.byteCount == bucketIDByteCount + positionByteCount else { return nil }
         return CommitPosition(

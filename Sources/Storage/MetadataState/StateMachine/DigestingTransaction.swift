@@ -77,6 +77,14 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
         transaction.put(value, for: key, in: family)
     }
 
+    /// For a change that was added to the open page.
+    mutating func countDeferredWrite() { writeCount += 1 }
+
+    /// Writes the page's changes, and empties it.
+    func flush(_ page: inout ChangePage) {
+        unsafe page.flush { unsafe transaction.put(copying: $0, for: KeySchema.change($1), in: KeySchema.changes) }
+    }
+
     mutating func deleteChanges(before position: CommitPosition) {
         writeCount += 1
         transaction.deleteRange(from: KeySchema.firstChange, to: KeySchema.change(position), in: KeySchema.changes)

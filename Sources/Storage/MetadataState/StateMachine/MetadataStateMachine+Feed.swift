@@ -6,30 +6,30 @@ struct FeedState {
     var history: ChangeHistory?
     /// Of all records of the history, those included that have gone.
     var byteCount: UInt64 = 0
+    /// The changes of the batch in progress that its transaction does not have yet. They are rolled back with the state machine.
+    var page = ChangePage()
 
     init() {}
 
     init(loading reader: some KeyValueReader) throws(MetadataStoreFailure) {
         history = try StoredRecords.read(reader, KeySchema.changeHistory, in: KeySchema.system, ChangeHistory.decode)
         guard let history else { return }
-        let last: Result<UInt64, RecordDamage>?
+        let end: Result<UInt64, RecordDamage>
         do throws(KeyValueStoreError) {
             var cursor = try reader.makeCursor(
                 in: KeySchema.changes, from: KeySchema.firstChange, to: KeySchema.pastChanges, tier: .all)
             try cursor.seekToLast()
-            last =
-                cursor.isValid
-                ? cursor.withValue { value in
-                    do throws(RecordDamage) {
-                        return .success(try ChangeRecord.decode(value).precedingByteCount + UInt64(value.byteCount))
-                    } catch { return .failure(error) }
-                } : nil
+            guard cursor.isValid else {
+                byteCount = history.byteCount
+                return
+            }
+            let last = cursor.withKey { KeySchema.changePosition(in: $0) }
+            end = cursor.withValue { value in
+                guard let last else { return .failure(.malformedChangeKey) }
+                return Result { () throws(RecordDamage) in try ChangePage.byteCount(through: value, endingAt: last) }
+            }
         } catch { throw .store(error) }
-        switch last {
-        case .success(let end)?: byteCount = end
-        case .failure(let damage)?: throw .damaged(damage)
-        case nil: byteCount = history.byteCount
-        }
+        do { byteCount = try end.get() } catch { throw .damaged(error) }
     }
 }
 
@@ -71,9 +71,10 @@ extension MetadataStateMachine {
             isSequencedByRevision: rules.sequencesByRevision
         )
         change.formerRules = version.formerRules
-        change.encode(into: &encoded)
-        feed.byteCount += UInt64(encoded.count)
-        writer.putUncounted(encoded, for: KeySchema.change(context.position), in: KeySchema.changes)
+        let byteCount = feed.page.append(change, at: context.position)
+        feed.byteCount += UInt64(byteCount)
+        writer.countDeferredWrite()
+        if feed.page.isFull || !rules.pagesChanges { writer.flush(&feed.page) }
     }
 
     /// Once the bucket is deleted, only this record tells a lagging watcher whether its right may have changed.
@@ -104,7 +105,8 @@ extension MetadataStateMachine {
         guard position <= context.position else {
             throw .refused(.invalidArgument, "only changes that were made can be removed")
         }
-        // Those of the batch in progress are not in the store yet: the next removal takes them.
+        // The batch in progress is not in the store yet, and a page that reaches the position stays whole. Readers skip what is left
+        // of both, and a later removal takes it.
         writer.deleteChanges(before: position)
         history.start = position
         history.byteCount = feed.byteCount

@@ -8,7 +8,7 @@ package import KeyValueStore
 /// A batch is any number of `apply` and `skip` in one transaction, then `finishBatch`, then the commit:
 ///
 ///     apply(op, at: 8) ─ apply(op, at: 9) ─ finishBatch ─ store.commit ─ effects, replies
-///                                               └ writes counters, quotas, bucket number, applied index and digest once
+///                                               └ writes changes, counters, quotas, bucket number, applied index and digest once
 ///
 /// If `apply` throws or the commit fails, nothing of the batch is in the store, but it is in this value:
 /// discard it, and load another one from the store.
@@ -230,6 +230,7 @@ package struct MetadataStateMachine {
                 entry.counters.encode(), for: KeySchema.counters(entry.record.id), in: KeySchema.system,
                 replacing: entry.countersContribution)
         }
+        writer.flush(&feed.page)
         quotas.flush(&writer)
         releaseQueues.flush(&writer)
         requestTotals.flush(&writer)

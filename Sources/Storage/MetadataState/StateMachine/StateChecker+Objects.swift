@@ -192,19 +192,21 @@ extension StateChecker {
     /// Changes that are kept follow one another without gaps.
     mutating func checkChanges() throws(MetadataStoreFailure) {
         let history = try read(KeySchema.changeHistory, in: KeySchema.system, ChangeHistory.decode)
-        var end: UInt64?
+        var previous: (position: CommitPosition, end: UInt64)?
         let first = history.map { KeySchema.change($0.start) } ?? KeySchema.firstChange
-        try forEach(
-            in: KeySchema.changes, from: first, to: KeySchema.pastChanges,
-            { value throws(RecordDamage) in
-                (try ChangeRecord.decode(value), UInt64(value.byteCount))
-            }
-        ) { (checker, key, change) throws(MetadataStoreFailure) in
-            let (record, byteCount) = change
-            if history == nil || end != nil && end != record.precedingByteCount {
-                checker.report.add("changes \(Self.hex(key)): an earlier change is missing")
-            }
-            end = record.precedingByteCount + byteCount
+        try forEach(in: KeySchema.changes, from: first, to: KeySchema.pastChanges, { $0.copy(0..<$0.byteCount) }) {
+            (checker, key, value) throws(MetadataStoreFailure) in
+            do throws(RecordDamage) {
+                guard let last = KeySchema.changePosition(in: unsafe key.span.bytes) else { throw .malformedChangeKey }
+                for change in try ChangePage.decode(unsafe value.span.bytes, endingAt: last) {
+                    if let previous, previous.position >= change.position {
+                        checker.report.add("changes \(Self.hex(key)): it overlaps the page before it")
+                    } else if history == nil || previous != nil && previous?.end != change.record.precedingByteCount {
+                        checker.report.add("changes \(Self.hex(key)): an earlier change is missing")
+                    }
+                    previous = (change.position, change.record.precedingByteCount &+ UInt64(change.byteCount))
+                }
+            } catch { checker.report.add("changes \(Self.hex(key)): \(error)") }
         }
     }
 
