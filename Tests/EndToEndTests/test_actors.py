@@ -203,6 +203,8 @@ def test_every_write_over_grpc_names_its_caller(caller):
         ("RenameObject", key | {"new_key": "a/k"}),
         ("RenamePrefix", bucket | {"prefix": "a/", "new_prefix": "b/"}),
         ("DeleteObject", bucket | {"key": "b/k"}),
+        ("PutObject", {"object": bucket | {"key": "c/k"}}),
+        ("DeletePrefix", bucket | {"prefix": "c/"}),
         ("SetBucketVersioning", bucket | {"versioning": "ENABLED"}),
         ("DeleteBucket", bucket),
     ]

@@ -146,6 +146,9 @@ def test_grpc_calls_that_destroy_several_objects_are_audited(node):
         check(node.call("RevokeLease", lease=single), audit=None)
     check(node.audit(node.call("Commit", operations=deletions)), message="gRPC objects deleted", user="carol", objects="new/1 new/2%20b")
     check(node.audit(node.call("RevokeLease", lease=lease)), message="gRPC objects deleted", user="carol", lease=str(lease), count="3")
+    node.store.PutObject(object={"bucket": "calls", "key": "gone/1"})
+    deleted = node.audit(node.call("DeletePrefix", bucket="calls", prefix="gone/", start_after="gone/0"))
+    check(deleted, message="gRPC objects deleted", user="carol", prefix="gone/", start_after="gone/0", count="1")
 
 
 def test_grpc_tags_are_audited_only_on_existing_objects(node):

@@ -62,7 +62,7 @@ def test_a_key_for_one_prefix_calls_nothing_else(store, grant, bucket, prefix, a
         "SetBucketVersioning": {**whole, "versioning": "ENABLED"},
         "PutObject": {"object": target, "data": b"x"}, "UploadObject": {"stream": iter([messages.UploadObjectRequest(object=target)])},
         "GetObject": target, "DownloadObject": target, "DeleteObject": target, "SetObjectTags": {**target, "tags": TAGS},
-        "RenameObject": {**target, "new_key": "open/b"}, "RenamePrefix": {**folder, "new_prefix": "other/"},
+        "RenameObject": {**target, "new_key": "open/b"}, "RenamePrefix": {**folder, "new_prefix": "other/"}, "DeletePrefix": folder,
         "ListObjects": folder, "ListObjectVersions": folder, "ListMultipartUploads": folder,
         "CreateMultipartUpload": target, "UploadPart": {"stream": iter([head])}, "ListParts": {"upload": upload},
         "CompleteMultipartUpload": {"upload": upload, "parts": [part]}, "AbortMultipartUpload": {"upload": upload},

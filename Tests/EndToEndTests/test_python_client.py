@@ -17,9 +17,10 @@ import pytest
 from google.protobuf import descriptor_pb2
 
 from support.cluster import wait_until
-from support.rpc import CLIENT, messages
+from support.rpc import CLIENT, Store, messages
 from support.server import ROOT, USERS
 from test_process import make_certificate, start_with_tls
+from test_rename import fill
 
 from rustfs_metadata import (  # isort: skip  (support.rpc has found it)
     Attributes, ChangeKind, ChangesExpired, Client, Eventual, ExternalBody, HistoryChanged, InvalidRequest, InvalidState, NotFound,
@@ -189,6 +190,12 @@ def test_other_names(client, bucket):
         client.rename_prefix(bucket, "old/", "new/", if_absent=True)
     assert client.rename_prefix(bucket, "old/", "new/").count == 1
     assert [(each.key, each.etag) for each in client.list_objects(bucket)] == [("new/b", first.etag)]
+
+
+def test_a_prefix_of_any_size_is_deleted(server, client, bucket):
+    fill(Store(server.grpc_address), bucket, [f"a/{number}" for number in range(2001)] + ["b"])
+    assert client.delete_prefix(bucket, "a/").count == 2001
+    assert [each.key for each in client.list_objects(bucket)] == ["b"]
 
 
 def test_versions_and_the_past(client, bucket):

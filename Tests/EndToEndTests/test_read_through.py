@@ -59,6 +59,17 @@ def test_the_feed_tells_a_copy_from_the_write_that_needed_it(switch, own_server)
     assert [change["actor"] for change in changes if "key" in change] == ["(read-through)", "rustfsadmin"]
 
 
+def test_deleting_a_prefix_hides_the_objects_at_the_source(switch, own_server):
+    s3 = switch("pruned", [("a/old", b"old"), ("b", b"old")])
+    s3.put_object(Bucket="pruned", Key="a/new")
+    for _ in range(2):
+        assert attempt(own_server, "pruning").DeletePrefix(bucket="pruned", prefix="a/").count == 2
+    assert names(s3, "pruned") == ["b"]
+    own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
+    changes = ask(own_server, "GET", "/metadata/changes?from=oldest&bucket=pruned")[1]["changes"]
+    assert {change["key"] for change in changes if "key" in change} == {"a/new"}, "nothing was copied first"
+
+
 def test_a_node_without_the_source_refuses_an_unfinished_bucket_until_it_is_given_up(source, switch, own_server):
     switch("unfinished", [("old", b"old")]).put_object(Bucket="unfinished", Key="new", Body=b"new")
     s3 = without_source(own_server)

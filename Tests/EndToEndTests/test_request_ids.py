@@ -42,6 +42,8 @@ def test_every_write_answers_the_same_at_other_nodes(own_cluster):
     thrice("RenameObject", **target, new_key="a/k")
     assert thrice("RenamePrefix", bucket="once", prefix="a/", new_prefix="b/").count == 1
     assert thrice("DeleteObject", bucket="once", key="b/k").revision
+    store.PutObject(object={"bucket": "once", "key": "c/k"})
+    assert thrice("DeletePrefix", bucket="once", prefix="c/").count == 1
     for name, versioning in [("first", "ENABLED"), ("second", "SUSPENDED"), ("first", "ENABLED")]:
         attempt(cluster.nodes[0], name).SetBucketVersioning(bucket="once", versioning=versioning)
     assert store.GetBucket(bucket="once").bucket.versioning == messages.Bucket.SUSPENDED

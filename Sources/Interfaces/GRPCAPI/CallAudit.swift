@@ -78,6 +78,11 @@ private struct AuditedCall {
             line(
                 "objects renamed", or: "rename", subject,
                 ["prefix": rename.prefix, "new_prefix": rename.newPrefix, "count": count])
+        case let deletion as RPCDeletePrefixRequest:
+            let count = (response as? RPCDeletePrefixResponse).map { "\($0.count)" } ?? ""
+            line(
+                "objects deleted", or: "deletion", subject,
+                ["prefix": deletion.prefix, "start_after": deletion.startAfter, "count": count])
         case let change as RPCSetBucketVersioningRequest: accessLine(subject, ["versioning": "\(change.versioning)"])
         default: accessLine(subject, [:])
         }

@@ -20,6 +20,7 @@ extension RPCDeleteBucketRequest: CallMessage { var subject: Subject { .init(buc
 extension RPCGetBucketRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
 extension RPCSetBucketVersioningRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
 extension RPCRenamePrefixRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
+extension RPCDeletePrefixRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
 extension RPCListObjectsRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
 extension RPCListObjectVersionsRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }
 extension RPCListMultipartUploadsRequest: CallMessage { var subject: Subject { .init(bucket: bucket) } }

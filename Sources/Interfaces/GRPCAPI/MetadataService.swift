@@ -53,6 +53,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
             "DeleteObject": unary(deleteObject, audit: .never),
             "RenameObject": unary(renameObject, audit: .never).costly,
             "RenamePrefix": unary(renamePrefix, audit: .always).reserving(Self.pageByteCount).costly,
+            "DeletePrefix": unary(deletePrefix, audit: .always).reserving(Self.pageByteCount).costly,
             "SetObjectTags": unary(setObjectTags, audit: .always).costly,
             "ListObjects": serverStream(listObjects, audit: .never),
             "ListObjectVersions": serverStream(listObjectVersions, audit: .never),

@@ -191,6 +191,38 @@ extension MetadataService {
             })
     }
 
+    func deletePrefix(_ message: RPCDeletePrefixRequest, _ context: GRPCContext) -> GRPCReply<RPCDeletePrefixResponse> {
+        @Sendable func response(count: Int, nextStartAfter: String?) -> RPCDeletePrefixResponse {
+            .with {
+                ($0.count, $0.appliedIndex) = (UInt32(count), appliedIndex)
+                ($0.hasMore, $0.nextStartAfter) = (nextStartAfter != nil, nextStartAfter ?? "")
+            }
+        }
+        // The replies name no keys, so the next step starts where this one did. A source's listing may end before it is full.
+        @Sendable func replay(_ replies: [MetadataReply]) -> RPCDeletePrefixResponse {
+            let mayHaveMore = replies.count == PrefixDeletion.countMax || engine.readsThrough(message.bucket)
+            return response(count: replies.count, nextStartAfter: mayHaveMore ? message.startAfter : nil)
+        }
+        return once(
+            message, context, replay: replay,
+            call: UnaryCall(request: { caller throws(S3Error) in
+                ClientRequest(.listObjectsV2, by: caller, bucket: message.bucket, prefix: message.prefix)
+            }) { request throws(S3Error) in
+                // A duplicate would hide the source's next objects before the log refuses it.
+                if engine.readsThrough(message.bucket), let replies = try await recordedReplies(to: request.attempt) {
+                    return replay(replies)
+                }
+                let step = try await access.onWorker(of: request.identity.owner.canonicalID, tenant: request.tenant) {
+                    () async throws(S3Error) -> PrefixDeletion in
+                    try await objects.deletePrefix(Array(message.prefix.utf8), after: Array(message.startAfter.utf8), request)
+                }
+                // A duplicate that finds nothing left to delete never reaches the log.
+                if step.count == 0, let replies = try await recordedReplies(to: request.attempt) { return replay(replies) }
+                return response(
+                    count: step.count, nextStartAfter: step.nextStartAfter.map { String(decoding: $0, as: UTF8.self) })
+            })
+    }
+
     func setObjectTags(
         _ message: RPCSetObjectTagsRequest, _ context: GRPCContext
     ) -> GRPCReply<RPCSetObjectTagsResponse> {

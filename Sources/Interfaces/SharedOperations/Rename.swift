@@ -175,7 +175,7 @@ extension ObjectOperations {
         }
     }
 
-    /// What a renaming does with one of its keys, as a request of its own. It rests on the same documents and access records.
+    /// What a renaming or a prefix's deletion does with a key, as a request of its own. It rests on the same documents and access records.
     ///
     /// - Parameter bucket: of the operation, which finds out whether these are still the newest.
     /// - Throws: `AccessDenied`; `.accessChanged` where they have changed since the request was admitted.

@@ -60,11 +60,9 @@ extension ObjectOperations {
     }
 
     private func renamedObjects(_ prefix: [UInt8], _ request: ClientRequest) async throws(S3Error) -> [ListedObject] {
-        guard !prefix.isEmpty else { throw .invalidRequest("The prefix must not be empty.") }
         // Where policies decide, each object has a check beside its renaming.
         let countMax = MetadataOperation.batchCountMax / (request.isDecidedByPolicies ? 2 : 1)
-        let target = ListObjects(bucket: try request.bucketReference(), prefix: prefix, maxKeys: countMax, read: request.read)
-        let page = try await request.answering { () async throws(EngineError) in try await engine.listObjects(target) }
+        let page = try await firstObjects(countMax, of: prefix, request)
         func refuse(_ what: String) -> S3Error {
             .invalidRequest("The prefix \"\(String(decoding: prefix, as: UTF8.self))\" has \(what) can be renamed at once.")
         }

@@ -67,6 +67,23 @@ impl Client {
         self.call(Request::new("SetBucketVersioning", Mode::Write, &message)).await.map(drop)
     }
 
+    /// Deletes all objects of a prefix, which must not be empty, and returns their number. A versioned bucket gets delete markers.
+    ///
+    /// It takes steps of 1,000 objects, and the timeout applies to each. If one fails, those before it stay done. An object that is
+    /// written meanwhile may survive.
+    pub async fn delete_prefix(&self, bucket: &str, prefix: &str) -> Result<u64> {
+        let mut message = proto::DeletePrefixRequest { bucket: bucket.into(), prefix: prefix.into(), start_after: String::new() };
+        let mut count = 0;
+        loop {
+            let step: proto::DeletePrefixResponse = self.call(Request::new("DeletePrefix", Mode::Write, &message)).await?.first()?;
+            count += u64::from(step.count);
+            if !step.has_more {
+                return Ok(count);
+            }
+            message.start_after = step.next_start_after;
+        }
+    }
+
     /// Lists up to 1,000 released bodies whose ids are greater than `after`, oldest first. Only an empty list means that none is left.
     pub async fn released_bodies(&self, bucket: &str, after: u64) -> Result<Vec<ReleasedBody>> {
         let message = proto::ListReleasedBodiesRequest { bucket: bucket.into(), after, limit: 0 };

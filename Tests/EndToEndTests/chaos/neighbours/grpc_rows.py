@@ -98,6 +98,13 @@ def rename_prefix(t: Noisy, has_policies: bool) -> Load:
     return [[there, back], [back, there]]
 
 
+@row("grpc:DeletePrefix", heavy=True, has_policies=False)
+@row("grpc:DeletePrefix+policies", heavy=True, has_policies=True)
+def delete_prefix(t: Noisy, has_policies: bool) -> Load:
+    caller = stock.user(t) if has_policies else t
+    return [[stock.puts(t, t.bucket, KEYS), caller.rpc("DeletePrefix", bucket=t.bucket, prefix="a")]]
+
+
 @row("grpc:Watch", heavy=True)
 def watch(t: Noisy) -> Load:
     t.send_at_once(stock.puts(t, t.bucket, [f"{number:02}"], INLINE) for number in range(100))

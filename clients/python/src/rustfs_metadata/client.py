@@ -26,8 +26,8 @@ from .recipes import Election, Lock
 from .streams import Download, Listing, VersionListing, Watch
 from .transaction import Transaction, conditions, delete_request, put_request, tags_request
 from .types import (
-    Attributes, Bucket, ChangeKind, Consistency, DeleteResult, ExternalBody, GetResult, LeaseInfo, Linearizable, ListedUpload,
-    MultipartUpload, Object, ObjectInfo, Part, Position, PutResult, ReleasedBody, RenamePrefixResult, TagsResult, Versioning,
+    Attributes, Bucket, ChangeKind, Consistency, DeletePrefixResult, DeleteResult, ExternalBody, GetResult, LeaseInfo, Linearizable,
+    ListedUpload, MultipartUpload, Object, ObjectInfo, Part, Position, PutResult, ReleasedBody, RenamePrefixResult, TagsResult, Versioning,
     WriteConsistency, modified_ms, moment_message, texts, time_of)
 
 _SMALL_BODY_BYTES_MAX = 128 << 10
@@ -215,6 +215,18 @@ class Client:
         request = delete_request(bucket, key, version_id, if_match, if_revision)
         request.MergeFrom(m.DeleteObjectRequest(consistency=write.name))
         return DeleteResult._of(*self._nodes.unary_with_level("DeleteObject", request, m.DeleteObjectResponse, timeout))
+
+    def delete_prefix(self, bucket: str, prefix: str, *, timeout: float | None = None) -> DeletePrefixResult:
+        """Deletes all objects of a prefix, which must not be empty, in steps of 1,000. `timeout` applies to each step.
+
+        If a step fails, those before it stay done. An object that is written meanwhile may survive."""
+        count, start_after = 0, ""
+        while True:
+            request = m.DeletePrefixRequest(bucket=bucket, prefix=prefix, start_after=start_after)
+            step = self._nodes.unary("DeletePrefix", request, m.DeletePrefixResponse, timeout)
+            count, start_after = count + step.count, step.next_start_after
+            if not step.has_more:
+                return DeletePrefixResult(count, step.applied_index)
 
     def rename_object(
         self, bucket: str, key: str, new_key: str, *, if_absent: bool = False, if_match: str | Iterable[str] = (),

@@ -325,6 +325,13 @@ class Part:
 
 
 @dataclass(frozen=True)
+class DeletePrefixResult:
+    count: int
+    """Objects that were deleted, or hidden behind delete markers."""
+    applied_index: int
+
+
+@dataclass(frozen=True)
 class RenamePrefixResult:
     count: int
     """Objects that were renamed."""

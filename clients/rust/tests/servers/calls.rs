@@ -33,6 +33,20 @@ async fn objects_keep_their_metadata_and_obey_conditions() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_prefix_is_deleted_in_steps() -> Result<()> {
+    let client = with_bucket("prefix").await?;
+    let puts = (0..1000).fold(Transaction::new(), |puts, number| puts.put("prefix", &format!("a/{number}"), "", default()));
+    client.commit(puts).await?;
+    for key in ["a/last", "b"] {
+        client.put_object("prefix", key, "".into(), default()).await?;
+    }
+    assert_eq!(kind(client.delete_prefix("prefix", "").await), ErrorKind::InvalidRequest);
+    assert_eq!(client.delete_prefix("prefix", "a/").await?, 1001);
+    assert_eq!(client.delete_prefix("prefix", "a/").await?, 0);
+    client.get_object("prefix", "b", default()).await.map(drop)
+}
+
+#[tokio::test]
 async fn bodies_of_every_size_come_back() -> Result<()> {
     let client = with_bucket("sizes").await?;
     for size in [0, 128 << 10, (128 << 10) + 1, 4 << 20, (4 << 20) + 1] {
