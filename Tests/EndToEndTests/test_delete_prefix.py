@@ -1,5 +1,7 @@
 """gRPC's DeletePrefix."""
 
+# ruff: noqa: F811
+
 import datetime
 
 from support.rpc import Store, failure
@@ -53,7 +55,7 @@ def test_one_protected_key_stops_the_whole_step(store, grant, bucket):
 def test_a_locked_version_is_hidden_once_and_stays(store, s3, bucket):
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
     s3.put_object_lock_configuration(Bucket=bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
-    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+    until = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=1)
     locked = s3.put_object(Bucket=bucket, Key="a/1", Body=b"kept", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate=until)
     assert [store.DeletePrefix(bucket=bucket, prefix="a/").count for _ in range(2)] == [1, 0]
     assert len(s3.list_object_versions(Bucket=bucket)["DeleteMarkers"]) == 1
