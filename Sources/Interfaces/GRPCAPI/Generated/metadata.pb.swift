@@ -19,6 +19,7 @@
 ///
 /// A write may carry the header `x-rustfs-request-id`, with a unique text of up to 128 bytes. It then takes effect only once, at
 /// whichever nodes it is retried, and a retry returns the original response. Number the retries from 1 in `x-rustfs-attempt`.
+/// Sessions give the same protection at a lower cost: see `GetFeaturesResponse.session_ticket`.
 
 #if canImport(FoundationEssentials)
 package import FoundationEssentials
@@ -2457,6 +2458,10 @@ package nonisolated struct RPCGetFeaturesResponse: Sendable {
   /// Of two clusters, the one with the higher epoch supersedes the other. It has 60 decimal digits, so compare it as text. Empty,
   /// and so the lowest, until the first promotion or reinstatement.
   package var clusterEpoch: String = String()
+
+  /// Lets a write take part in a session, with the headers `x-rustfs-session` and `x-rustfs-call`. Ask for a new one after a minute.
+  /// 0 until every member supports sessions. docs/reference/coordination.md has the rules.
+  package var sessionTicket: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -6543,7 +6548,7 @@ nonisolated extension RPCGetFeaturesRequest: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".GetFeaturesResponse"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0\u{3}transaction_ends\0\u{3}end_before\0\u{3}check_empty\0\u{3}versioned_set_attributes\0\u{3}long_etags\0\u{4}\u{4}cluster_id\0\u{1}members\0\u{3}node_id\0\u{3}cluster_epoch\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}coordination\0\u{3}transaction_ends\0\u{3}end_before\0\u{3}check_empty\0\u{3}versioned_set_attributes\0\u{3}long_etags\0\u{4}\u{4}cluster_id\0\u{1}members\0\u{3}node_id\0\u{3}cluster_epoch\0\u{3}session_ticket\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -6561,6 +6566,7 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
       case 11: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
       case 12: try { try decoder.decodeSingularUInt64Field(value: &self.nodeID) }()
       case 13: try { try decoder.decodeSingularStringField(value: &self.clusterEpoch) }()
+      case 14: try { try decoder.decodeSingularUInt64Field(value: &self.sessionTicket) }()
       default: break
       }
     }
@@ -6597,6 +6603,9 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
     if !self.clusterEpoch.isEmpty {
       try visitor.visitSingularStringField(value: self.clusterEpoch, fieldNumber: 13)
     }
+    if self.sessionTicket != 0 {
+      try visitor.visitSingularUInt64Field(value: self.sessionTicket, fieldNumber: 14)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -6611,6 +6620,7 @@ nonisolated extension RPCGetFeaturesResponse: SwiftProtobuf.Message, SwiftProtob
     if lhs.members != rhs.members {return false}
     if lhs.nodeID != rhs.nodeID {return false}
     if lhs.clusterEpoch != rhs.clusterEpoch {return false}
+    if lhs.sessionTicket != rhs.sessionTicket {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -1150,6 +1150,8 @@ pub struct GetFeaturesResponse {
     pub node_id: u64,
     #[prost(string, tag = "13")]
     pub cluster_epoch: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "14")]
+    pub session_ticket: u64,
 }
 #[allow(clippy::derive_partial_eq_without_eq)]
 #[derive(Clone, PartialEq, ::prost::Message)]

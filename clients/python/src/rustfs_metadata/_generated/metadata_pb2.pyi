@@ -339,7 +339,7 @@ class GetFeaturesRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class GetFeaturesResponse(_message.Message):
-    __slots__ = ["check_empty", "cluster_epoch", "cluster_id", "coordination", "end_before", "long_etags", "members", "node_id", "transaction_ends", "versioned_set_attributes"]
+    __slots__ = ["check_empty", "cluster_epoch", "cluster_id", "coordination", "end_before", "long_etags", "members", "node_id", "session_ticket", "transaction_ends", "versioned_set_attributes"]
     CHECK_EMPTY_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_EPOCH_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -348,6 +348,7 @@ class GetFeaturesResponse(_message.Message):
     LONG_ETAGS_FIELD_NUMBER: _ClassVar[int]
     MEMBERS_FIELD_NUMBER: _ClassVar[int]
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    SESSION_TICKET_FIELD_NUMBER: _ClassVar[int]
     TRANSACTION_ENDS_FIELD_NUMBER: _ClassVar[int]
     VERSIONED_SET_ATTRIBUTES_FIELD_NUMBER: _ClassVar[int]
     check_empty: bool
@@ -358,9 +359,10 @@ class GetFeaturesResponse(_message.Message):
     long_etags: bool
     members: _containers.RepeatedCompositeFieldContainer[Member]
     node_id: int
+    session_ticket: int
     transaction_ends: bool
     versioned_set_attributes: bool
-    def __init__(self, coordination: bool = ..., transaction_ends: bool = ..., end_before: bool = ..., check_empty: bool = ..., versioned_set_attributes: bool = ..., long_etags: bool = ..., cluster_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., cluster_epoch: _Optional[str] = ...) -> None: ...
+    def __init__(self, coordination: bool = ..., transaction_ends: bool = ..., end_before: bool = ..., check_empty: bool = ..., versioned_set_attributes: bool = ..., long_etags: bool = ..., cluster_id: _Optional[str] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., node_id: _Optional[int] = ..., cluster_epoch: _Optional[str] = ..., session_ticket: _Optional[int] = ...) -> None: ...
 
 class GetLeaseRequest(_message.Message):
     __slots__ = ["lease", "with_objects"]
