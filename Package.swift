@@ -148,8 +148,9 @@ let package = Package(
         module(
             "Sources/Interfaces/GRPCAPI",
             [
-                "AccessPolicy", "Authorization", "Encryption", "Engines", "Fairness", "GRPCServer", "HTTP1Server",
-                "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore",
+                "AccessPolicy", "Authorization", "Checksum", "Encryption", "Engines", "Fairness", "GRPCServer", "HTTP1Server",
+                "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging", "Metrics",
+                "NIOCore",
                 "NIOHPACK",
                 "SwiftProtobuf",
             ]),

@@ -1,28 +1,40 @@
-"""A gRPC write with a request id takes effect once."""
+"""A gRPC write with a request id or in a session takes effect once."""
 
+import hashlib
 import re
 import uuid
 
+import pytest
+from support.cluster import wait_until
 from support.rpc import Store, failure, messages
 
 
-def attempt(node, name, number=None, user="root"):
+def attempt(node, name, number=None, user="root", ticket=0, call="0.1"):
     store = Store(node.grpc_address, user)
-    store.metadata.append(("x-rustfs-request-id", name))
+    if ticket:
+        store.metadata += [("x-rustfs-session", f"{hashlib.md5(name.encode()).hexdigest()}.{ticket}"), ("x-rustfs-call", call)]
+    else:
+        store.metadata.append(("x-rustfs-request-id", name))
     if number is not None:
         store.metadata.append(("x-rustfs-attempt", str(number)))
     return store
 
 
-def test_every_write_answers_the_same_at_other_nodes(own_cluster):
+def ticket_of(node):
+    return wait_until(lambda: Store(node.grpc_address).GetFeatures().session_ticket, 30, "a ticket for sessions")
+
+
+@pytest.mark.parametrize("in_session", [False, True], ids=["request id", "session"])
+def test_every_write_answers_the_same_at_other_nodes(own_cluster, in_session):
     cluster = own_cluster(replication={"request_timeout_ms": 3000}).start()
     store = Store(cluster.nodes[0].grpc_address)
+    ticket = max(map(ticket_of, cluster.nodes)) if in_session else 0
 
     def thrice(method, *stream, **fields):
         """The original, a duplicate, and a numbered retry."""
         name = uuid.uuid4().hex
         answers = [
-            getattr(attempt(node, name, number), method)(iter(stream) if stream else None, **fields)
+            getattr(attempt(node, name, number, ticket=ticket), method)(iter(stream) if stream else None, **fields)
             for node, number in zip(cluster.nodes, (None, None, 1), strict=True)
         ]
         assert len({re.sub(r"applied_index: \d+", "", str(each)) for each in answers}) == 1, method
@@ -43,8 +55,9 @@ def test_every_write_answers_the_same_at_other_nodes(own_cluster):
     assert thrice("RenamePrefix", bucket="once", prefix="a/", new_prefix="b/").count == 1
     assert thrice("DeleteObject", bucket="once", key="b/k").revision
     for name, versioning in [("first", "ENABLED"), ("second", "SUSPENDED"), ("first", "ENABLED")]:
-        attempt(cluster.nodes[0], name).SetBucketVersioning(bucket="once", versioning=versioning)
+        attempt(cluster.nodes[0], name, ticket=ticket).SetBucketVersioning(bucket="once", versioning=versioning)
     assert store.GetBucket(bucket="once").bucket.versioning == messages.Bucket.SUSPENDED
+    thrice("RevokeLease", lease=thrice("GrantLease", ttl_ms=60_000).lease)
     thrice("DeleteBucket", bucket="once")
 
     # Without a quorum, a retry cannot learn what became of the first attempt.
@@ -53,16 +66,17 @@ def test_every_write_answers_the_same_at_other_nodes(own_cluster):
     for node in cluster.nodes:
         if node is not survivor:
             node.kill()
-    assert failure(lambda: attempt(survivor, "lost", 1).CreateBucket(bucket="once"))[0] == "UNKNOWN"
+    assert failure(lambda: attempt(survivor, "lost", 1, ticket=ticket).CreateBucket(bucket="once"))[0] == "UNKNOWN"
 
 
-def test_a_refused_retry_stops_the_first_attempt_from_succeeding_later(server, bucket):
-    store = Store(server.grpc_address)
+@pytest.mark.parametrize("in_session", [False, True], ids=["request id", "session"])
+def test_a_refused_retry_stops_the_first_attempt_from_succeeding_later(server, bucket, in_session):
+    store, ticket = Store(server.grpc_address), ticket_of(server) if in_session else 0
     rename = {"bucket": bucket, "key": "k", "new_key": "new", "conditions": {"if_match": ["*"]}}
-    assert failure(lambda: attempt(server, bucket, 1).RenameObject(**rename))[1] == "NoSuchKey"
+    assert failure(lambda: attempt(server, bucket, 1, ticket=ticket).RenameObject(**rename))[1] == "NoSuchKey"
     store.PutObject(object={"bucket": bucket, "key": "k"})
-    assert failure(lambda: attempt(server, bucket).RenameObject(**rename))[1] == "RequestSuperseded"
-    assert attempt(server, bucket, 2).RenameObject(**rename).revision
+    assert failure(lambda: attempt(server, bucket, ticket=ticket).RenameObject(**rename))[1] == "RequestSuperseded"
+    assert attempt(server, bucket, 2, ticket=ticket).RenameObject(**rename).revision
 
 
 def test_an_id_belongs_to_one_request_of_one_caller(server, bucket):
@@ -77,3 +91,32 @@ def test_an_id_belongs_to_one_request_of_one_caller(server, bucket):
         assert reason(attempt(server, bucket, number, "alice")) == "AccessDenied"
     for name, number in [("", None), ("x" * 129, None), ("x", -1), ("x", "first")]:
         assert reason(attempt(server, name, number)) == "InvalidArgument"
+
+
+def test_a_session_belongs_to_its_caller_and_needs_a_valid_ticket(server, bucket):
+    ticket, target = ticket_of(server), {"bucket": bucket, "key": "k"}
+
+    def refusal(caller):
+        return failure(lambda: caller.PutObject(object=target))[:2]
+
+    attempt(server, bucket, ticket=ticket, call="0.2").PutObject(object=target)
+    for number in (None, 1):
+        assert refusal(attempt(server, bucket, number, "alice", ticket, "0.2")) == ("PERMISSION_DENIED", "AccessDenied")
+    assert refusal(attempt(server, bucket, ticket=ticket, call="0.1")) == ("ABORTED", "RequestSuperseded")
+    assert refusal(attempt(server, bucket, ticket=1 << 60, call="0.3")) == ("ABORTED", "SessionExpired")
+    assert refusal(attempt(server, bucket, 1, ticket=1 << 60, call="0.3")) == ("UNKNOWN", "SessionExpired")
+    both = attempt(server, bucket, ticket=ticket)
+    both.metadata.append(("x-rustfs-request-id", "id"))
+    for caller in (both, attempt(server, bucket, ticket=ticket, call="1")):
+        assert refusal(caller) == ("INVALID_ARGUMENT", "InvalidArgument")
+
+
+def test_a_retry_in_a_session_cannot_get_a_read_under_the_name_of_another_key(server, bucket):
+    ticket = ticket_of(server)
+
+    def read(key, number):
+        operations = [{"get": {"bucket": bucket, "key": key}}, {"put": {"object": {"bucket": bucket, "key": "other"}}}]
+        return attempt(server, bucket, number, ticket=ticket).Commit(operations=operations).results[0].get.data
+
+    Store(server.grpc_address).PutObject(object={"bucket": bucket, "key": "secret"}, data=b"secret")
+    assert [read("secret", None), read("secret", 1), read("public", 2)] == [b"secret", b"secret", b""]

@@ -15,6 +15,7 @@ from support.certificates import Certificate
 from support.cluster import Cluster
 from support.server import ROOT, USERS, Server, freeze, write_configuration
 from test_python_promotion import abandon, replace
+from test_python_sessions import protected
 from test_sites import promote_when_possible
 
 CRATE = ROOT / "clients" / "rust"
@@ -99,6 +100,9 @@ class Driver:
 
     def kill(self, endpoint):
         self._node(endpoint).kill()
+
+    def session_writes(self, *endpoints):
+        return [sum(protected(self._node(endpoint))[0] for endpoint in endpoints)]
 
     def promote(self, endpoint):
         node, self.is_split = self._node(endpoint), True

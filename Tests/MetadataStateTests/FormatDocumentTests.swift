@@ -152,6 +152,10 @@ import Testing
                 ("bytes that an operation reads", [UInt64(ReadResult.byteCountMax)]),
                 ("life of a request record, ms", [RequestRecord.retentionMilliseconds]),
                 ("life of a request record after a fence, ms", [RequestRecord.retriedRetentionMilliseconds]),
+                ("life of a slot's record, ms", [RequestRecord.sessionRetentionMilliseconds]),
+                ("pages of sessions", [UInt64(RecentCalls.pageCountMax)]),
+                ("bytes at which a page is full", [UInt64(SessionPage.fullByteCount)]),
+                ("bytes of a result's replies in a page", [UInt64(SessionPage.repliesByteCountMax)]),
             ]),
         Table(
             document: "operation.md", header: ["constant", "value"],

@@ -16,7 +16,7 @@ struct Caller: Sendable {
     let identity: S3Identity
     let context: GRPCContext
     let nowMilliseconds: UInt64
-    /// Set by `once` if the call has a request id.
+    /// Set by `once` if the call has a request id or is in a session.
     var attempt: RequestAttempt?
 }
 

@@ -77,7 +77,9 @@ extension MetadataService {
                 guard let epoch = coordinator.engine.publication.clusterEpoch else {
                     throw EngineError(.unavailable, "the promotion or reinstatement of this cluster is not complete")
                 }
+                let ticket = await sessionTicket()
                 return .with {
+                    $0.sessionTicket = ticket
                     if let directory { $0.describe(directory) }
                     $0.clusterEpoch = epoch
                     $0.coordination = true

@@ -4,10 +4,11 @@ import Engines
 import Fairness
 import GRPCServer
 import MetadataState
+import Metrics
 import NIOHPACK
 import SwiftProtobuf
 
-/// Makes a write with a request id take effect once, at whichever nodes its client retries it. See `RequestRecord`.
+/// Makes a write with a request id or in a session take effect once, at whichever nodes its client retries it. See `RequestRecord`.
 extension MetadataService {
     /// Authenticates the caller and makes the write, unless an earlier attempt has made it.
     /// - Parameters:
@@ -28,7 +29,7 @@ extension MetadataService {
                 () async throws(S3Error) -> Response in try await write(caller)
             }
         }
-        guard let id = try RequestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
+        guard let id = try requestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
         var caller: Caller
         var replies: [MetadataReply]?
         do throws(S3Error) {
@@ -49,7 +50,7 @@ extension MetadataService {
         replay: @escaping @Sendable ([MetadataReply]) throws(S3Error) -> Response, call: UnaryCall<Response>
     ) -> GRPCReply<Response> {
         do throws(S3Error) {
-            guard let id = try RequestID(context) else { return answer(context, call) }
+            guard let id = try requestID(context) else { return answer(context, call) }
             if id.number == 0, var caller = try? caller(context) {
                 let attempt = try id.attempt(at: message, by: caller)
                 var call = call
@@ -65,6 +66,26 @@ extension MetadataService {
                 }
             } catch { throw GRPCStatus(error) }
         }
+    }
+
+    /// 0 tells a client to use request ids, which is always safe.
+    func sessionTicket() async -> UInt64 {
+        guard engine.runs(.safeDefaults) else { return 0 }
+        let ticket = try? await coordinator.engine.read(.eventual) { reader throws(MetadataReadError) in
+            try reader.metadata.sessionTicket()
+        }
+        return ticket ?? 0
+    }
+
+    /// Nil: the call is not protected against retries.
+    func requestID(_ context: GRPCContext) throws(S3Error) -> RequestID? {
+        guard let id = try RequestID(context) else { return nil }
+        if case .session = id.name, !engine.runs(.safeDefaults) {
+            // The client of a first attempt can change to a request id. A retry needs another node.
+            throw id.number == 0
+                ? S3Error(EngineError.expiredTicket) : S3Error(EngineError.olderMembers).doubtingEarlierAttempts
+        }
+        return id
     }
 
     /// - Returns: the replies to an earlier attempt. Nil: none has succeeded, and none will.
@@ -84,7 +105,8 @@ extension MetadataService {
 
     /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.
     /// - Throws: the error, unless the request is a duplicate.
-    private func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
+    func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
+        if attempt?.isFirstInSession == true, !error.mayAnswerDuplicate { throw error }
         guard !error.isOutcomeUnknown, !error.isUnknownCredential, let replies = try await recordedReplies(to: attempt) else {
             throw error
         }
@@ -93,11 +115,15 @@ extension MetadataService {
 
     /// Nil: no attempt had succeeded in the state that this node has just read or written.
     func recordedReplies(to attempt: RequestAttempt?) async throws(S3Error) -> [MetadataReply]? {
-        guard let token = attempt?.token else { return nil }
+        guard let attempt else { return nil }
+        let token = attempt.token
+        // Only a proxy duplicates such an attempt. That is so rare that a failure here is no reason to doubt the call's own error.
+        if attempt.isFirstInSession { try? await engine.write(FenceRequest(attempt: attempt)) }
         do throws(EngineError) {
             // Failed conditions are common, and should not cost a round trip to the leader.
             let isKnown = try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
-                try reader.metadata.request(token) != nil
+                guard let record = try reader.metadata.request(token) else { return false }
+                return !attempt.isInSession || record.parameters == token.parameters
             }
             return isKnown ? try await coordinator.replies(to: token) : nil
         } catch {
@@ -106,27 +132,65 @@ extension MetadataService {
     }
 }
 
-private struct RequestID {
-    private static var byteCountMax: Int { 128 }
+/// How a call says which write it is an attempt at.
+struct RequestID {
+    enum Name {
+        case text(String)
+        case session(SessionCall)
+    }
 
-    let text: String
+    private static var byteCountMax: Int { 128 }
+    private static let idCount = counter("request_id")
+    private static let sessionCount = counter("session")
+
+    let name: Name
     /// Of the attempt.
     let number: UInt64
 
     init?(_ context: GRPCContext) throws(S3Error) {
-        let attempt = context.headers.first(name: "x-rustfs-attempt")
-        guard let text = context.headers.first(name: "x-rustfs-request-id") else {
+        let headers = context.headers
+        let attempt = headers.first(name: "x-rustfs-attempt")
+        switch (
+            headers.first(name: "x-rustfs-request-id"), headers.first(name: "x-rustfs-session"),
+            headers.first(name: "x-rustfs-call")
+        ) {
+        case (nil, let session?, let call?): name = .session(try SessionCall(session: session, call: call))
+        case (let text?, nil, nil):
+            guard (1...Self.byteCountMax).contains(text.utf8.count) else {
+                throw .invalid("x-rustfs-request-id must have 1 to \(Self.byteCountMax) bytes")
+            }
+            name = .text(text)
+        case (nil, nil, nil):
             if attempt == nil { return nil }
-            throw .invalid("x-rustfs-attempt requires x-rustfs-request-id")
+            throw .invalid("x-rustfs-attempt requires x-rustfs-request-id or x-rustfs-session")
+        default: throw .invalid("x-rustfs-session and x-rustfs-call require each other, and exclude x-rustfs-request-id")
         }
-        guard (1...Self.byteCountMax).contains(text.utf8.count) else {
-            throw .invalid("x-rustfs-request-id must have 1 to \(Self.byteCountMax) bytes")
+        guard let number = attempt.map({ UInt64($0) }) ?? 0 else {
+            throw .invalid("x-rustfs-attempt must be a number, starting at 0")
         }
-        guard let number = UInt64(attempt ?? "0") else { throw .invalid("x-rustfs-attempt must be a number, starting at 0") }
-        (self.text, self.number) = (text, number)
+        self.number = number
     }
 
-    func attempt(at message: some Message, by caller: Caller) throws(S3Error) -> RequestAttempt {
+    func attempt<Request: Message>(at message: Request, by caller: Caller) throws(S3Error) -> RequestAttempt {
+        switch name {
+        case .text(let text):
+            Self.idCount.increment()
+            return try attempt(text, at: message, by: caller)
+        case .session(let call):
+            Self.sessionCount.increment()
+            // Comparing the types is much cheaper than a cast that fails.
+            let reads = Request.self == RPCCommitRequest.self ? (message as? RPCCommitRequest)?.namesRead : nil
+            return call.attempt(
+                number: number, account: caller.identity.owner.canonicalID, actor: caller.identity.actor,
+                user: caller.identity.leaseUser, reads: reads ?? [])
+        }
+    }
+
+    private static func counter(_ protection: String) -> Counter {
+        Counter(label: "rustfs_metadata_grpc_protected_writes_total", dimensions: [("by", protection)])
+    }
+
+    private func attempt(_ text: String, at message: some Message, by caller: Caller) throws(S3Error) -> RequestAttempt {
         var options = BinaryEncodingOptions()
         options.useDeterministicOrdering = true
         guard let bytes: [UInt8] = try? message.serializedBytes(options: options) else {
@@ -159,6 +223,11 @@ private struct RequestID {
     }
 }
 
+extension RequestAttempt {
+    /// Its result is in the state machine's pages, and takes a log entry to look up.
+    fileprivate var isFirstInSession: Bool { isInSession && number == 0 }
+}
+
 extension Caller {
     /// For a write that is not made from a `ClientRequest`.
     var cause: ChangeCause {
@@ -175,6 +244,11 @@ extension S3Error {
 
     /// The write has been made, so its client must not take this for a refusal.
     var afterWriting: S3Error { doubting("The write took effect, but its response cannot be built.") }
+
+    /// It is what the log tells a duplicate, or what a node may tell one before that because the original has changed things.
+    fileprivate var mayAnswerDuplicate: Bool {
+        status == .notFound || status == .conflict && code != "SessionExpired" || code == "AccessDenied"
+    }
 
     fileprivate var doubtingEarlierAttempts: S3Error {
         if code == Self.reusedRequestID.code { return .reusedRequestID }

@@ -5,6 +5,9 @@ import Telemetry
 extension PrometheusMetricsFactory {
     /// Exports the gRPC server's own counters.
     func registerGRPCServer(statistics: @escaping @Sendable () -> GRPCServerStatistics) {
+        describe(
+            "rustfs_metadata_grpc_protected_writes_total",
+            "Attempts at writes that may be retried, by what protects them: session or request_id.")
         registerCollector {
             let now = statistics()
             var samples: [MetricSample] = [

@@ -109,6 +109,9 @@ extension EngineError {
     /// Of a prefix that a renaming was to empty.
     package static let prefixHasOthers = EngineError(.preconditionFailed, "other objects have the prefix")
 
+    /// The call of a session may have been made and forgotten, or made before a restore.
+    package static let expiredTicket = EngineError(.repeatedRequest, "the session's ticket is not valid")
+
     static let accessChanged = EngineError(.accessChanged, "policies or users were changed meanwhile")
 
     package static let lostBody = EngineError(

@@ -5,6 +5,7 @@ import Testing
 @Suite struct CoordinationFormatTests {
     private static let lease = LeaseReference(5, account: "a", holder: "h")
     private static let attempt = RequestAttempt(IdempotencyToken(high: 1, low: 2, parameters: 3), number: 4)
+    private static let call = RequestAttempt(attempt.token, number: 4, account: "a", user: "u", ticket: 5)
 
     static let records: [(RecordTests.Case, String)] = {
         typealias Case = RecordTests.Case
@@ -32,7 +33,10 @@ import Testing
             .done, .put(put), .deleted(DeleteObjectResult(versionID: .null, isDeleteMarker: true, revision: 7)),
             .uploadCreated(UploadID(position: position)), .number(7), .read(read),
         ]
+        var slot = RequestRecord(expiresMilliseconds: 5, parameters: 6, attempt: 7)
+        (slot.account, slot.user, slot.ticket) = ("a", "u", 8)
         return [
+            sample(slot, "8:5 8:6 8:7 4:0 'a 'u 8:8"),
             sample(
                 CoordinationState(lastRevision: 5, censusKey: [6], leaseCount: 7, expiredLeaseCount: 8), "8:5 4:1 6 8:7 8:8"),
             sample(
@@ -67,6 +71,7 @@ import Testing
         (KeepLeases(epoch: 5, elapsedMilliseconds: 6, confirmed: [7], expired: [8]).change, "40 8:5 8:6 4:1 8:7 4:1 8:8"),
         (AcknowledgeReleased(bucket: Sample.bucket, ids: [5], account: "a").change, "41 'b 0 4:1 8:5 'a"),
         (CountExternalBodies().change, "42"), (FenceRequest(attempt: attempt).change, "43 8:1 8:2 8:3 8:4"),
+        (FenceRequest(attempt: call).change, "59 8:1 8:2 8:3 8:4 'a 'u 8:5"),
         (ForgetRequests(requests: [attempt]).change, "44 4:1 8:1 8:2 8:3 8:4"),
         (
             Sample.delete("b", "k", conditions: WriteConditions(ifMatchSize: 3, ifRevision: 4, lease: lease)),
@@ -112,6 +117,11 @@ import Testing
         #expect(bytes == ControlFormatTests.bytes("4 39 8:1 8:2 130 'a 8:1 8:2 8:3 8:4 0"))
         let decoded = try MetadataOperation(decoding: bytes.span)
         #expect(decoded == operation)
+        operation.cause?.request = Self.call
+        let inSession = operation.encoded
+        #expect(inSession == ControlFormatTests.bytes("4 39 8:1 8:2 210 'a 8:1 8:2 8:3 8:4 'a 'u 8:5 0"))
+        let decodedInSession = try MetadataOperation(decoding: inSession.span)
+        #expect(decodedInSession == operation)
     }
 
     @Test("Keys have the documented bytes")
@@ -124,6 +134,7 @@ import Testing
             (KeySchema.external([0x62], of: "a"), "external/", hash), (queue, "releases/", hash),
             (KeySchema.released(5, in: queue), "released/", "\(hash) 7:0 5"),
             (KeySchema.request(Self.attempt.token), "request/", "7:0 1 7:0 2"),
+            (KeySchema.sessionPage(517), "session-page/", "7:0 5"), (KeySchema.sessionHorizon, "session-horizon", ""),
         ]
         for (key, prefix, fields) in cases { #expect(key == Array(prefix.utf8) + ControlFormatTests.bytes(fields)) }
     }

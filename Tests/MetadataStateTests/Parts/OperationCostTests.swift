@@ -278,6 +278,9 @@ import Testing
             try harness.make(Sample.put("b", "k"))
             return CountExternalBodies().change
         case .fenceRequest, .fenceOwnedRequest: return FenceRequest(attempt: attempts[0]).change
+        case .fenceSessionCall:
+            let ticket = try harness.reader.sessionTicket()
+            return FenceRequest(attempt: RequestAttempt(attempts[0].token, number: 1, account: "a", ticket: ticket)).change
         case .forgetRequests:
             try harness.makeEach(attempts.map { FenceRequest(attempt: $0).change })
             return ForgetRequests(requests: attempts).change

@@ -12,11 +12,12 @@ use tokio::time::{sleep_until, timeout_at, Instant};
 
 use crate::body::Upload;
 use crate::cluster::{Claim, Stay};
+use crate::session::Slot;
 use crate::transport::{Call, Channel, Received};
 use crate::{Client, Credentials, Error, ErrorKind, Result};
 
 pub(crate) const PAUSE: Duration = Duration::from_millis(50);
-/// The cluster remembers a request id long enough for a retry that begins within this time.
+/// The cluster remembers a write long enough for a retry that begins within this time.
 const RETRY_WINDOW: Duration = Duration::from_secs(300);
 /// A new cluster of 1.0.0 has no features for its first moments.
 const FEATURE_WAIT: Duration = Duration::from_secs(3);
@@ -27,7 +28,7 @@ pub(crate) enum Mode {
     /// A read that returns after its first message.
     Stream,
     Write,
-    /// A write without a request id, which would make it strong.
+    /// A write without protection against retries, which would make it strong.
     WeakWrite,
 }
 
@@ -105,7 +106,7 @@ impl Response {
 impl Client {
     /// Asks one node, without moving the other calls there first.
     pub(crate) async fn claim_of(&self, endpoint: &Arc<str>, deadline: Instant) -> Option<Claim> {
-        let mut attempts = Attempts { client: self, deadline, id: String::new(), number: 0 };
+        let mut attempts = Attempts { client: self, deadline, id: 0, wants_slot: false, slot: None, number: 0 };
         let credentials = attempts.credentials().await.ok()?;
         let channel = within(deadline, endpoint, self.shared.transport.channel(endpoint)).await.ok()?;
         match attempts.exchange(endpoint, &channel, &mut Request::features(), &credentials).await {
@@ -118,7 +119,9 @@ impl Client {
         self.follow_members();
         let began = Instant::now();
         let random = random()?;
-        let mut attempts = Attempts { client: self, deadline: began + self.timeout, id: format!("{random:032x}"), number: 0 };
+        // An upload may outlast a session's ticket.
+        let wants_slot = request.mode == Mode::Write && request.upload.is_none();
+        let mut attempts = Attempts { client: self, deadline: began + self.timeout, id: random, wants_slot, slot: None, number: 0 };
         let mut credentials = attempts.credentials().await?;
         // The first attempt that may have taken effect, and when it began.
         let mut doubt: Option<(Error, Instant)> = None;
@@ -129,6 +132,14 @@ impl Client {
                 Ok(response) => return Ok(response),
                 Err(error) => error,
             };
+            if error.code() == "SessionExpired" && attempts.slot.take().is_some() {
+                self.nodes().session = None;
+                if doubt.is_some() {
+                    break error;
+                }
+                // The write had no effect, and goes on with a request id.
+                continue;
+            }
             let mut may_retry = match error.kind() {
                 ErrorKind::Unavailable => true,
                 ErrorKind::OutcomeUnknown => {
@@ -139,7 +150,7 @@ impl Client {
                 _ => false,
             };
             if doubt.is_some() {
-                // Request ids belong to the caller, so a retry with other credentials might apply the write again.
+                // Request ids and sessions belong to the caller, so a retry with other credentials might apply the write again.
                 attempts.number += 1;
                 may_retry &= !error.rejects_credentials();
             } else if error.rejects_credentials() && !is_refreshed {
@@ -173,7 +184,11 @@ fn pause(failures: usize, node_count: usize, jitter: u8) -> Duration {
 struct Attempts<'a> {
     client: &'a Client,
     deadline: Instant,
-    id: String,
+    /// The request id of a write that has no slot.
+    id: u128,
+    /// Until the first attempt has taken one, or found that the cluster has no sessions.
+    wants_slot: bool,
+    slot: Option<Slot>,
     /// It stays 0 until an attempt may have taken effect.
     number: u32,
 }
@@ -204,7 +219,8 @@ impl Attempts<'_> {
         let is_member = client.nodes().is_member(endpoint, is_checked);
         let lacks_cluster = !is_checked && client.nodes().must_ask_for_cluster();
         let is_supported = client.nodes().is_supported;
-        if !is_member || lacks_cluster || !is_supported {
+        let lacks_session = self.wants_slot && !client.nodes().session.as_ref().is_some_and(|session| session.is_fresh());
+        if !is_member || lacks_cluster || !is_supported || lacks_session {
             let needs_answer = request.mode == Mode::Write || request.method == "Watch";
             let features = match Box::pin(self.exchange(endpoint, &channel, &mut Request::features(), credentials)).await {
                 Ok(response) => Some(response.first()?),
@@ -218,6 +234,9 @@ impl Attempts<'_> {
                 Box::pin(client.learn(endpoint, features, self.deadline)).await?;
                 channel.is_checked().store(true, Relaxed);
             }
+        }
+        if std::mem::take(&mut self.wants_slot) {
+            self.slot = client.nodes().session.clone().and_then(|session| session.take_slot());
         }
         let result = self.exchange(endpoint, &channel, request, credentials).await;
         visit.was_served = !matches!(result.as_ref().map_err(Error::kind), Err(ErrorKind::Unavailable | ErrorKind::OutcomeUnknown));
@@ -266,12 +285,14 @@ impl Attempts<'_> {
             let nodes = self.client.nodes();
             (nodes.cluster.id.clone(), nodes.cluster.stay())
         };
+        let id = (request.mode == Mode::Write && self.slot.is_none()).then(|| format!("{:032x}", self.id));
         let mut headers = credentials.headers();
         if !cluster_id.is_empty() {
             headers.push(("x-rustfs-cluster-id", &cluster_id));
         }
         if request.mode == Mode::Write {
-            headers.push(("x-rustfs-request-id", &self.id));
+            headers.extend(id.as_deref().map(|id| ("x-rustfs-request-id", id)));
+            headers.extend(self.slot.iter().flat_map(Slot::headers));
             headers.extend(number.as_deref().map(|number| ("x-rustfs-attempt", number)));
         }
         let path = ["/rustfs.metadata.v1.Metadata/", request.method].concat();
@@ -327,8 +348,8 @@ fn decode<M: Message + Default>(message: Bytes) -> Result<M> {
     M::decode(message).map_err(|error| Error::new(ErrorKind::Other, format!("the call succeeded, but its response is invalid: {error}")))
 }
 
-fn random() -> Result<u128> {
+pub(crate) fn random() -> Result<u128> {
     let mut bytes = [0; 16];
-    getrandom::getrandom(&mut bytes).map_err(|error| Error::new(ErrorKind::Other, format!("cannot make a request id: {error}")))?;
+    getrandom::getrandom(&mut bytes).map_err(|error| Error::new(ErrorKind::Other, format!("cannot make a random id: {error}")))?;
     Ok(u128::from_ne_bytes(bytes))
 }

@@ -6,7 +6,9 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{timeout_at, Instant};
 
+use crate::calls::random;
 use crate::cluster::Claim;
+use crate::session::Session;
 use crate::{proto, Client, Error, ErrorKind, Result};
 
 /// The longest that a silent endpoint delays the first call.
@@ -24,11 +26,14 @@ impl Client {
         if is_first || !features.cluster_id.is_empty() {
             self.consider(Claim::in_answer(source, &features), deadline).await;
         }
+        let session = Session::new(random()?, features.session_ticket);
         let mut nodes = self.nodes();
         if is_first && !(nodes.has_chosen && *nodes.cluster.id == features.cluster_id) {
             return Err(Error::new(ErrorKind::Unavailable, format!("{source} is not known to be in the client's cluster")));
         }
-        nodes.learn(source, features)
+        nodes.learn(source, features)?;
+        nodes.session = Some(session);
+        Ok(())
     }
 
     pub(crate) async fn check_for_promotion(&self, endpoint: &Arc<str>) {

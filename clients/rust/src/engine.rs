@@ -127,7 +127,7 @@ async fn put_request(bucket: &str, key: &str, body: Body, options: PutOptions) -
     Ok((Request { upload: Some(upload), ..Request::new("UploadObject", Mode::Write, &message) }, WriteConsistency::Strong))
 }
 
-/// A write that the server would make strong anyway gets a request id, so that it can fail over.
+/// A write that the server would make strong anyway is protected against retries, so that it can fail over.
 fn write_mode(wanted: WriteConsistency, may_be_weak: bool) -> (WriteConsistency, Mode) {
     if may_be_weak && wanted != WriteConsistency::Strong {
         (wanted, Mode::WeakWrite)

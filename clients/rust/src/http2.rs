@@ -130,7 +130,7 @@ impl Channel for Slot {
             let mut value = http::HeaderValue::from_str(value)
                 .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, format!("{name} contains a control character")))?;
             // Unique values would only push the others out of the compression table.
-            value.set_sensitive(name == "x-rustfs-request-id");
+            value.set_sensitive(matches!(name, "x-rustfs-request-id" | "x-rustfs-call"));
             request = request.header(name, value);
         }
         let (response, output) = sender.send_request(request.body(()).map_err(io::Error::other)?, false).map_err(io::Error::other)?;

@@ -14,6 +14,7 @@ mod nodes;
 mod objects;
 mod options;
 mod reader;
+mod session;
 mod task;
 #[cfg(feature = "tls")]
 mod tls;

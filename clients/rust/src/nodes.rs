@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::cluster::{Claim, Cluster};
+use crate::session::Session;
 use crate::{proto, Error, ErrorKind, Result};
 
 pub(crate) struct Nodes {
@@ -17,6 +18,8 @@ pub(crate) struct Nodes {
     pub is_supported: bool,
     pub cluster: Cluster,
     pub has_chosen: bool,
+    /// From the last answer to `GetFeatures`.
+    pub session: Option<Arc<Session>>,
     learns_members: Option<bool>,
     /// A configured endpoint is a member's own loopback address, rather than that of a tunnel or a proxy.
     is_cluster_local: bool,
@@ -40,6 +43,7 @@ impl Nodes {
             is_supported: false,
             cluster: Cluster::new(),
             has_chosen: false,
+            session: None,
             learns_members,
             is_cluster_local: false,
             uses_tls,

@@ -54,8 +54,12 @@ extension S3Error {
         case .invalidBucketState: self.init("InvalidBucketState", .conflict, error.detail)
         case .noSuchLease:
             self.init("NoSuchLease", .notFound, "The lease has expired, was revoked, or belongs to another caller.")
+        case .repeatedRequest where error == .expiredTicket:
+            self.init("SessionExpired", .conflict, "The session's ticket is not valid. Get a new one from GetFeatures.")
         case .repeatedRequest:
-            self.init("RequestSuperseded", .conflict, "Another attempt with the same request id has taken over.")
+            self.init(
+                "RequestSuperseded", .conflict,
+                "Another attempt with the same request id, or a later call in the same slot, has taken over.")
         case .quotaExceeded: self.init("QuotaExceeded", .forbidden, "Nothing was stored: \(error.detail).", details: named)
         case .accessChanged:
             self = .accessChanged

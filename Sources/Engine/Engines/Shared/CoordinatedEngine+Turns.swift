@@ -101,6 +101,4 @@ extension MetadataOperation.Payload {
             changes.count > 64 || changes.contains { $0.opType == .readObject }
         }
     }
-
-    var onlyReads: Bool { changes.allSatisfy { $0.opType.onlyReads } }
 }

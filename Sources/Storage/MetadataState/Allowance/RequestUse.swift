@@ -49,7 +49,7 @@ extension RequestRecord {
         for case .read(let read?) in replies {
             readByteCount += read.versionKey.count + read.record.count + read.manifest.count + read.body.count
         }
-        let isLasting = attempt > 0 || readByteCount > Self.smallReadByteCount
+        let isLasting = attempt > 0 && ticket == 0 || readByteCount > Self.smallReadByteCount
         return RequestUse(recent: isLasting ? 0 : size, lasting: isLasting ? size : 0)
     }
 

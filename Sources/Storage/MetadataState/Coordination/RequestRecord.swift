@@ -7,9 +7,15 @@ package final class RequestAttempt: FieldRecord {
     package let account: String?
     /// Whose share of the account it takes, as in `LeaseRecord.user`. It is encoded after the account.
     package let user: String
+    /// Of a call in a session: a revision that the client has learned lately. The token then names the slot, with the sequence number
+    /// as its `parameters`. 0 for a request id. It is encoded after the user.
+    package let ticket: UInt64
 
-    package init(_ token: IdempotencyToken, number: UInt64, account: String? = nil, user: String = "") {
-        (self.token, self.number, self.account, self.user) = (token, number, account, user)
+    package var isInSession: Bool { ticket != 0 }
+
+    package init(_ token: IdempotencyToken, number: UInt64, account: String? = nil, user: String = "", ticket: UInt64 = 0) {
+        precondition(ticket == 0 || account != nil, "a session belongs to an account")
+        (self.token, self.number, self.account, self.user, self.ticket) = (token, number, account, user, ticket)
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -20,11 +26,12 @@ package final class RequestAttempt: FieldRecord {
         token = try IdempotencyToken(
             high: reader.readUInt64(bytes), low: reader.readUInt64(bytes), parameters: reader.readUInt64(bytes))
         number = try reader.readUInt64(bytes)
-        (account, user) = (nil, "")
+        (account, user, ticket) = (nil, "", 0)
     }
 
     package static func == (left: RequestAttempt, right: RequestAttempt) -> Bool {
         left.token == right.token && left.number == right.number && left.account == right.account && left.user == right.user
+            && left.ticket == right.ticket
     }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(token) }
@@ -36,6 +43,8 @@ package struct RequestRecord: FieldRecord {
     package static let retentionMilliseconds: UInt64 = 300_000
     /// After a retry, an earlier attempt may still sit in a frozen node.
     package static let retriedRetentionMilliseconds: UInt64 = 7 * 86_400_000
+    /// A minute longer than for an id, because a call's ticket may be that old when it begins.
+    package static let sessionRetentionMilliseconds: UInt64 = 360_000
 
     package var expiresMilliseconds: UInt64
     package var parameters: UInt64
@@ -46,6 +55,8 @@ package struct RequestRecord: FieldRecord {
     /// Nil: it is the embedding program's, or from before cluster version 14.
     package var account: String?
     package var user = ""
+    /// For the slot of a session: the highest ticket of its calls. 0 for a request id.
+    package var ticket: UInt64 = 0
 
     package init(expiresMilliseconds: UInt64, parameters: UInt64, attempt: UInt64 = 0, replies: [MetadataReply] = []) {
         self.expiresMilliseconds = expiresMilliseconds
@@ -64,6 +75,7 @@ package struct RequestRecord: FieldRecord {
         guard let account else { return }
         bytes.appendField(account)
         bytes.appendField(user)
+        if ticket != 0 { bytes.appendLittleEndian(ticket) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -72,9 +84,12 @@ package struct RequestRecord: FieldRecord {
         attempt = try reader.readUInt64(bytes)
         replies = try reader.readList(bytes)
         if reader.offset < bytes.byteCount { (account, user) = try (reader.readText(bytes), reader.readText(bytes)) }
+        guard reader.offset < bytes.byteCount else { return }
+        ticket = try reader.readUInt64(bytes)
+        guard ticket != 0 else { throw RecordDamage(reader.record, "a ticket is 0") }
     }
 
-    /// Leaves out the replies, the account and the user.
+    /// Leaves out the replies and what follows them.
     static func decodeHead(_ bytes: RawSpan) throws(RecordDamage) -> RequestRecord {
         var reader = RecordReader("RequestRecord")
         try reader.readLayoutVersion(1, bytes)

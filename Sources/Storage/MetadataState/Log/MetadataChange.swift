@@ -60,6 +60,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case noteBackup = 54
     case checkEmpty = 55
     case setAttributes = 56
+    case fenceSessionCall = 59
 
     /// It changes nothing, and its reply says nothing.
     package var isCheck: Bool { self == .checkObject || self == .checkEmpty }
@@ -202,7 +203,7 @@ extension MetadataChange {
         case .keepLeases: try KeepLeases(from: &decoder).change
         case .acknowledgeReleased: try AcknowledgeReleased(from: &decoder).change
         case .countExternalBodies: try CountExternalBodies(from: &decoder).change
-        case .fenceRequest, .fenceOwnedRequest: try FenceRequest(from: &decoder).change
+        case .fenceRequest, .fenceOwnedRequest, .fenceSessionCall: try FenceRequest(from: &decoder).change
         case .forgetRequests: try ForgetRequests(from: &decoder).change
         case .outside: try OutsideChange(from: &decoder).change
         case .recoverBodies: try RecoverBodies(from: &decoder).change

@@ -84,6 +84,13 @@ extension MetadataOperation.Payload {
         return first
     }
 
+    package var onlyReads: Bool {
+        switch self {
+        case .change(let change): change.opType.onlyReads
+        case .batchOps(let changes), .transaction(let changes): changes.allSatisfy { $0.opType.onlyReads }
+        }
+    }
+
     /// It only puts objects whose content is in the operation itself.
     package var onlyPutsWithoutFiles: Bool {
         func isOne(_ change: MetadataChange) -> Bool {

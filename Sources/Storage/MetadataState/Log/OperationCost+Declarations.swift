@@ -8,9 +8,15 @@ extension OperationCost {
         keyByteCount + RecordLimits.attributesByteCountMax + ObjectEncryption.byteCountMax + 3 * RecordLimits.nameByteCountMax
     private static let partCount = Int(MetadataStateMachine.partCountMax)
 
-    /// What the changes of an entry share: the parts that it handles at once, and the record of its request id.
+    /// What the changes of an entry share: the parts that it handles at once, and the record of its request id or session.
     package static let entry: Self =
-        part * PartLimits.entryCountMax + Self(reads: 8, writes: 4, bytes: 3 * ReadResult.byteCountMax)
+        part * PartLimits.entryCountMax + Self(reads: 8, writes: 4, bytes: 3 * ReadResult.byteCountMax) + sessions
+    /// Loads the pages of sessions, and gives each call of the oldest page a record of its own.
+    private static let sessions: Self =
+        Self(
+            reads: 2, steps: RecentCalls.pageCountMax, writes: 2,
+            bytes: 2 * SessionPage.fullByteCount * RecentCalls.pageCountMax)
+        + update * (3 * SessionPage.fullByteCount / 50)
 
     /// Reads a record without a user's data, and writes it.
     fileprivate static let update = Self(reads: 1, writes: 1, bytes: 4096)
@@ -144,7 +150,9 @@ extension CountExternalBodies {
 
 extension FenceRequest { var cost: OperationCost { .update * 7 + OperationCost(bytes: 4 * ReadResult.byteCountMax) } }
 extension ForgetRequests {
-    var cost: OperationCost { OperationCost(reads: 3, writes: 3, bytes: 2 * ReadResult.byteCountMax) * requests.count }
+    var cost: OperationCost {
+        OperationCost(reads: 3, writes: 3, bytes: 2 * ReadResult.byteCountMax) * requests.count + .update
+    }
 }
 
 // MARK: The cluster

@@ -66,20 +66,26 @@ struct OperationDecoder: ~Escapable {
     mutating func readCause() throws(DecodingError) -> ChangeCause {
         let code = try readUInt8()
         let hasRequest = code & MetadataOperation.requestFlag != 0
-        let flags: UInt8 = hasRequest ? MetadataOperation.requestFlag | MetadataOperation.accountFlag : 0
+        let hasAccount = hasRequest && code & MetadataOperation.accountFlag != 0
+        var flags: UInt8 = hasRequest ? MetadataOperation.requestFlag : 0
+        if hasAccount { flags |= MetadataOperation.accountFlag | MetadataOperation.ticketFlag }
         guard let means = ChangeCause.Means(rawValue: code & ~(flags | MetadataOperation.groundsFlag)) else {
             throw DecodingError("a change has an unknown cause")
         }
         var cause = ChangeCause(actor: try readText(), means: means)
-        if hasRequest { cause.request = try readAttempt(hasAccount: code & MetadataOperation.accountFlag != 0) }
+        if hasRequest {
+            cause.request = try readAttempt(hasAccount: hasAccount, hasTicket: code & MetadataOperation.ticketFlag != 0)
+        }
         if code & MetadataOperation.groundsFlag != 0 { cause.grounds = try AccessGrounds(from: &self) }
         return cause
     }
 
-    mutating func readAttempt(hasAccount: Bool) throws(DecodingError) -> RequestAttempt {
+    mutating func readAttempt(hasAccount: Bool, hasTicket: Bool) throws(DecodingError) -> RequestAttempt {
         let attempt: RequestAttempt = try readRecord()
         guard hasAccount else { return attempt }
-        return try RequestAttempt(attempt.token, number: attempt.number, account: readText(), user: readText())
+        let (account, user, ticket) = try (readText(), readText(), hasTicket ? readUInt64() : 0)
+        guard ticket != 0 || !hasTicket else { throw DecodingError("a ticket is 0") }
+        return RequestAttempt(attempt.token, number: attempt.number, account: account, user: user, ticket: ticket)
     }
 
     /// Ascending.

@@ -12,6 +12,8 @@ extension MetadataOperation {
     package static let requestFlag: UInt8 = 128
     /// Beside `requestFlag`: the attempt's account and user follow it.
     package static let accountFlag: UInt8 = 64
+    /// Beside `accountFlag`: the attempt's ticket follows its user.
+    package static let ticketFlag: UInt8 = 16
     /// In the same byte: the cause ends with `AccessGrounds`.
     package static let groundsFlag: UInt8 = 32
     /// No body has more holders.
@@ -31,17 +33,12 @@ extension MetadataOperation {
             var code = cause.means.rawValue
             if let request = cause.request {
                 code |= request.account == nil ? Self.requestFlag : Self.requestFlag | Self.accountFlag
+                if request.isInSession { code |= Self.ticketFlag }
             }
             if case .some = cause.grounds { code |= Self.groundsFlag }
             encoder.bytes.append(code)
             encoder.write(cause.actor)
-            if let request = cause.request {
-                request.append(to: &encoder.bytes)
-                if let account = request.account {
-                    encoder.write(account)
-                    encoder.write(request.user)
-                }
-            }
+            if let request = cause.request { encoder.write(request) }
             cause.grounds?.encode(to: &encoder)
         }
         if !bodyHolders.isEmpty || cause != nil {
@@ -88,6 +85,14 @@ struct OperationEncoder: RequestVisitor {
     mutating func write(list: [some FieldRecord]) { bytes.appendList(list) }
 
     mutating func write(optional record: (some FieldRecord)?) { bytes.appendOptional(record) }
+
+    mutating func write(_ attempt: RequestAttempt) {
+        attempt.append(to: &bytes)
+        guard let account = attempt.account else { return }
+        write(account)
+        write(attempt.user)
+        if attempt.isInSession { writeInteger(attempt.ticket) }
+    }
 
     mutating func write(_ upload: MultipartUploadReference) {
         write(upload.bucket)

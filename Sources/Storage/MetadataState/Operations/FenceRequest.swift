@@ -14,19 +14,17 @@ extension FenceRequest: LoggedRequest {
     var targetBucket: BucketReference? { nil }
     var objectKeys: [ObjectKey] { [] }
     var traits: OperationTraits {
+        if attempt.isInSession {
+            return OperationTraits(.fenceSessionCall, needs: .safeDefaults, body: nil, extraByteCount: 0, priority: .removing)
+        }
         let isOwned = attempt.account != nil
         return OperationTraits(isOwned ? .fenceOwnedRequest : .fenceRequest, body: nil, extraByteCount: 0, priority: .removing)
     }
 
-    func encode(to encoder: inout OperationEncoder) {
-        encoder.write(record: attempt)
-        if let account = attempt.account {
-            encoder.write(account)
-            encoder.write(attempt.user)
-        }
-    }
+    func encode(to encoder: inout OperationEncoder) { encoder.write(attempt) }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
-        attempt = try decoder.readAttempt(hasAccount: decoder.changeType == .fenceOwnedRequest)
+        let type = decoder.changeType
+        attempt = try decoder.readAttempt(hasAccount: type != .fenceRequest, hasTicket: type == .fenceSessionCall)
     }
 }

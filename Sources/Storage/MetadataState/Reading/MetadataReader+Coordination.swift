@@ -74,6 +74,11 @@ extension MetadataReader {
         try record(KeySchema.request(token), in: KeySchema.system, RequestRecord.decode)
     }
 
+    /// For the calls of a session. It is valid for at least `RequestRecord.sessionRetentionMilliseconds`.
+    package func sessionTicket() throws(MetadataReadError) -> UInt64 {
+        try coordination()?.lastRevision ?? CoordinationState.revisionFloor
+    }
+
     package func requestUse(of account: String) throws(MetadataReadError) -> RequestUse {
         try record(KeySchema.requestUse(of: account), in: KeySchema.system, RequestUse.decode) ?? RequestUse()
     }

@@ -11,6 +11,8 @@ extension KeySchema {
     package static let releaseQueuePrefix = Array("releases/".utf8)
     package static let releasedPrefix = Array("released/".utf8)
     package static let requestPrefix = Array("request/".utf8)
+    package static let sessionPagePrefix = Array("session-page/".utf8)
+    package static let sessionHorizon = Array("session-horizon".utf8)
 
     package static func lease(_ id: UInt64) -> [UInt8] { numbered(leasePrefix, id) }
     package static func leaseCount(of account: String) -> [UInt8] { leaseCountPrefix + account.utf8 }
@@ -38,12 +40,18 @@ extension KeySchema {
         releaseQueuePrefix + released.dropFirst(releasedPrefix.count).dropLast(8)
     }
 
-    package static func request(_ token: IdempotencyToken) -> [UInt8] {
+    /// A page takes the key of the one that leaves the ring.
+    package static func sessionPage(_ number: UInt64) -> [UInt8] {
+        numbered(sessionPagePrefix, number % UInt64(RecentCalls.pageCountMax))
+    }
+
+    package static func request(_ token: IdempotencyToken) -> [UInt8] { request(slot: token.slot) }
+
+    static func request(slot: UInt128) -> [UInt8] {
         let prefix = requestPrefix
         return [UInt8](byteCountMax: prefix.count + 16) { key in
             key.append(copying: prefix.span)
-            key.appendBigEndian(token.high)
-            key.appendBigEndian(token.low)
+            key.appendBigEndian(slot)
         }
     }
 

@@ -6,7 +6,7 @@ package enum RecordKind: CaseIterable, Sendable {
     case bucket, version, manifest, inline, upload, part, body, change
     case clusterState, replication, cursor, quota, abandoned, claim
     case bucketSettings, bucketState, versionIndex, bodyState, released, releaseQueue, externalReference
-    case partWork, request, accountCounter, lease, access, gaps, vanishedKey
+    case partWork, request, accountCounter, lease, access, gaps, vanishedKey, sessionPage
 
     package enum Bound: Equatable, Sendable {
         /// It belongs to a bucket's owner, and counts against the metadata allowance by its `RecordWeight`.
@@ -33,6 +33,7 @@ package enum RecordKind: CaseIterable, Sendable {
         case .access: .account(limit: "its share of the IAM store")
         case .vanishedKey: .account(limit: "a ring of fixed size for each bucket")
         case .change: .cluster(limit: "the retention of the change feed")
+        case .sessionPage: .cluster(limit: "a ring of fixed size")
         case .clusterState: .cluster(limit: "one of each")
         case .replication: .cluster(limit: "the members and their writes in flight")
         case .cursor: .cluster(limit: "the number of cursors")
@@ -61,7 +62,7 @@ package enum RecordKind: CaseIterable, Sendable {
     private static let singleKeys: [[UInt8]] = [
         KeySchema.applied, KeySchema.format, KeySchema.nextBucketID, KeySchema.accessState, KeySchema.changeHistory,
         KeySchema.timeMark, KeySchema.lifecycleState, KeySchema.coordination, KeySchema.leaseClock, KeySchema.outside,
-        KeySchema.metering, KeySchema.lastBackup, KeySchema.gapsStart,
+        KeySchema.metering, KeySchema.lastBackup, KeySchema.gapsStart, KeySchema.sessionHorizon,
     ]
 
     private static let prefixes: [(prefix: [UInt8], kind: RecordKind)] = [
@@ -71,6 +72,7 @@ package enum RecordKind: CaseIterable, Sendable {
         (KeySchema.releasedPrefix, .released),
         (KeySchema.releaseQueuePrefix, .releaseQueue),
         (KeySchema.requestPrefix, .request),
+        (KeySchema.sessionPagePrefix, .sessionPage),
         (KeySchema.requestUsePrefix, .accountCounter),
         (KeySchema.bucketCountPrefix, .accountCounter),
         (KeySchema.leasePrefix, .lease),

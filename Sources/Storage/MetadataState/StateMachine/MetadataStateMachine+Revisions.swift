@@ -67,6 +67,7 @@ extension MetadataStateMachine {
             state.lastRevision = max(state.lastRevision, last)
             coordination = state
         }
+        if old.rules.hasSafeDefaults { try expireTickets(at: 0, in: transaction) }
         try restartLeases(in: transaction)
     }
 
@@ -76,6 +77,10 @@ extension MetadataStateMachine {
         at milliseconds: UInt64, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         if let last = coordination?.lastRevision, last / 1000 > milliseconds { coordination?.lastRevision += 1 << 40 }
+        // A state without sessions keeps its digest, and gets no record that earlier releases do not know.
+        if try StoredRecords.read(transaction, KeySchema.sessionPage(0), in: KeySchema.system, { _ in true }) != nil {
+            try expireTickets(at: milliseconds, in: transaction)
+        }
         try restartLeases(in: transaction)
     }
 

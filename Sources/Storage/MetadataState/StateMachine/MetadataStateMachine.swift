@@ -37,6 +37,7 @@ package struct MetadataStateMachine {
     var requestTotals = BatchRecords<RequestUse>()
     /// The key of the record that the operation in progress has found missing for its request id.
     var newRequestKey: [UInt8]?
+    var sessions: SessionState?
     /// Nil: there never was an access record.
     var access: Stored<AccessStateRecord>?
     /// A cache for checking `AccessGrounds`, whose records can be large.
@@ -233,6 +234,7 @@ package struct MetadataStateMachine {
         quotas.flush(&writer)
         releaseQueues.flush(&writer)
         requestTotals.flush(&writer)
+        flushSessionPage(&writer)
         if let coordination, coordination != storedCoordination?.record {
             let contribution = writer.put(
                 coordination.encode(), for: KeySchema.coordination, in: KeySchema.system,

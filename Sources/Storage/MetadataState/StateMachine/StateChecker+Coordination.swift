@@ -57,6 +57,7 @@ extension StateChecker {
             if let body: ReleasedBody = try systemRecord(key) { try checkReleased(key, body) }
         } else if key.starts(with: KeySchema.requestPrefix) {
             if let record: RequestRecord = try systemRecord(key) {
+                expectGivenOut(record.ticket, key, in: KeySchema.system)
                 let use = record.use
                 for key in record.useKeys {
                     ledger.found(.requests, key + [0], count: use.recent)
@@ -68,6 +69,10 @@ extension StateChecker {
                 ledger.stated(.requests, key + [0], count: use.recent)
                 ledger.stated(.requests, key + [1], count: use.lasting)
             }
+        } else if key == KeySchema.sessionHorizon {
+            if let horizon: UInt64 = try systemRecord(key) { expectGivenOut(horizon, key, in: KeySchema.system) }
+        } else if key.starts(with: KeySchema.sessionPagePrefix) {
+            try checkSessionPage(key)
         } else {
             return false
         }
@@ -106,6 +111,22 @@ extension StateChecker {
             let description = try read(inlineKey, in: KeySchema.inline, { $0.copy(0..<$0.byteCount) })
         else { return }
         ledger.found(.references, KeySchema.external(description, of: owner))
+    }
+
+    private mutating func checkSessionPage(_ key: [UInt8]) throws(MetadataStoreFailure) {
+        guard let page = try read(key, in: KeySchema.system, SessionPage.decode) else { return }
+        if key != KeySchema.sessionPage(page.number) { report.add("system \(Self.hex(key)): the page has another's key") }
+        guard key == KeySchema.sessionPage(0) else { return }
+        var pages: [SessionPage] = []
+        for place in 0..<UInt64(RecentCalls.pageCountMax) {
+            if let page = try read(KeySchema.sessionPage(place), in: KeySchema.system, SessionPage.decode) {
+                pages.append(page)
+            }
+        }
+        guard let calls = try? RecentCalls(pages) else { return report.add("system: a page of the sessions is missing") }
+        for key in calls.slots.map(KeySchema.request(slot:)) where try read(key, in: KeySchema.system, { _ in true }) != nil {
+            report.add("system \(Self.hex(key)): the slot's last call is also in a page")
+        }
     }
 
     private mutating func checkClock(_ clock: LeaseClock) {

@@ -13,6 +13,8 @@ package enum CoordinationEvent: String, Sendable, CaseIterable {
     case withdrawn = "released bodies used again"
     case tidied = "steps of part tasks"
     case replayed = "replies replayed"
+    case replayedInSession = "replies replayed in sessions"
+    case lateInSession = "late attempts refused in sessions"
     case lateAttempt = "late attempts refused"
     case overAllowance = "writes over an allowance"
     case orphaned = "leases of deleted users ended"

@@ -3,13 +3,16 @@ import MetadataState
 import Raft
 import ReplicaCore
 
-/// Leases, locks, external bodies and request ids.
+/// Leases, locks, external bodies, request ids and sessions.
 final class SimulatedCoordination: SimulatedFeature {
     private static let drainMicroseconds: UInt64 = 30_000_000
 
     let oracle: CoordinationOracle
     /// The attempt that the client of each open request waits for.
     private var attempts: [IdempotencyToken: UInt64] = [:]
+    /// The slots of a session that have no open call.
+    private var freeSlots: [UInt64] = []
+    private var ticket: UInt64 = 0
 
     override init(_ simulation: Simulation) {
         oracle = CoordinationOracle(tally: simulation.tally)
@@ -59,29 +62,43 @@ final class SimulatedCoordination: SimulatedFeature {
         }
     }
 
-    // MARK: Requests with ids
+    // MARK: Requests with ids or in sessions
 
     /// Makes a write as an impatient client does, at one node after another. - Parameter then: called if it learns of success.
     func submit(_ payload: MetadataOperation.Payload, then: @escaping (MetadataReply) throws -> Void = { _ in }) {
         simulation.tokenCount += 1
-        attempt(
-            RequestAttempt(IdempotencyToken(high: now, low: simulation.tokenCount, parameters: 0), number: 0), payload, then)
+        let number = simulation.tokenCount
+        // The ticket is seldom renewed, so that some calls after a restore have an old one.
+        if number.isMultiple(of: 16) || ticket == 0, let node = simulation.anyNode(), node.version >= .safeDefaults {
+            ticket = (try? node.reader.sessionTicket()) ?? 0
+        }
+        let isInSession = ticket != 0 && !number.isMultiple(of: 3)
+        let name = isInSession ? freeSlots.popLast() ?? number : number
+        let token = IdempotencyToken(high: 0, low: name, parameters: number)
+        oracle.sent(token)
+        attempt(token, number: 0, ticket: isInSession ? ticket : 0, payload, then)
     }
 
     private func attempt(
-        _ request: RequestAttempt, _ payload: MetadataOperation.Payload, _ then: @escaping (MetadataReply) throws -> Void
+        _ token: IdempotencyToken, number: UInt64, ticket: UInt64, _ payload: MetadataOperation.Payload,
+        _ then: @escaping (MetadataReply) throws -> Void
     ) {
-        guard !isHealing, request.number < 4, let node = simulation.anyNode() else { return }
-        let token = request.token
-        attempts[token] = request.number
-        simulation.after(simulation.taskRandom.chance(1, in: 6) ? 0...5 : 50...400) { [self] in
-            if attempts[token] != nil { attempt(RequestAttempt(token, number: request.number + 1), payload, then) }
-        }
-        let user = "user \(token.low % 3)"
-        let charged = RequestAttempt(token, number: request.number, account: CoordinatedState.owner.canonicalID, user: user)
-        serve(charged, payload, on: node) { [self] reply in
-            guard attempts[token] == request.number else { return }
+        // A client that gives up uses the slot again, although its attempts may still be on their way.
+        func end() {
             attempts[token] = nil
+            if ticket != 0 { freeSlots.append(token.low) }
+        }
+        guard !isHealing, number < 4, let node = simulation.anyNode() else { return end() }
+        attempts[token] = number
+        simulation.after(simulation.taskRandom.chance(1, in: 6) ? 0...5 : 50...400) { [self] in
+            if attempts[token] != nil { attempt(token, number: number + 1, ticket: ticket, payload, then) }
+        }
+        if ticket != 0, node.version < .safeDefaults { return }
+        let request = RequestAttempt(
+            token, number: number, account: CoordinatedState.owner.canonicalID, user: "user \(token.low % 3)", ticket: ticket)
+        serve(request, payload, on: node) { [self] reply in
+            guard attempts[token] == number else { return }
+            end()
             if let reply { try then(reply) } else { try oracle.settle(token, "is refused") }
         }
     }
@@ -108,11 +125,13 @@ final class SimulatedCoordination: SimulatedFeature {
         clients.propose(.change(FenceRequest(attempt: request).change), on: node) { [self] result in
             guard case .success = result else { return }
             clients.awaitRead(on: node) { [self] reader in
-                guard let reply = try reader.request(request.token)?.replies.first else {
+                let record = try reader.request(request.token)
+                guard record?.parameters == request.token.parameters, let reply = record?.replies.first else {
                     // A node may also refuse a write without the log, for example because a permission was withdrawn.
                     return simulation.taskRandom.chance(1, in: 4) ? try answer(nil) : simulation.soon(on: node, write)
                 }
-                oracle.count(.replayed)
+                oracle.count(request.isInSession ? .replayedInSession : .replayed)
+                try oracle.replayed(reply, to: request.token)
                 try answer(reply)
             }
         }

@@ -21,6 +21,9 @@ final class CoordinationOracle {
     private var holders: [UInt64: UInt64] = [:]
     /// Requests that have taken effect, or whose clients were told that they have not.
     private var settled: [IdempotencyToken: String] = [:]
+    private var sentAt: [IdempotencyToken: UInt64] = [:]
+    /// The first reply to each request that has taken effect.
+    private var replies: [IdempotencyToken: MetadataReply] = [:]
 
     init(tally: InvariantTally) { self.tally = tally }
 
@@ -51,11 +54,18 @@ final class CoordinationOracle {
         if body.id > undelivered[body.size] ?? .max { undelivered[body.size] = nil }
     }
 
-    /// - Parameter request: its `high` is the time at which it was first sent.
+    func sent(_ request: IdempotencyToken) { sentAt[request] = now }
+
+    func replayed(_ reply: MetadataReply, to request: IdempotencyToken) throws(InvariantViolation) {
+        guard sentAt[request] ?? 0 > restore.time else { return }
+        try tally.ensure(
+            .requestsApplyOnce, replies[request] == reply, "the retry of request \(request.parameters) gets another reply")
+    }
+
     func settle(_ request: IdempotencyToken, _ fate: String) throws(InvariantViolation) {
-        guard request.high > restore.time else { return }
+        guard sentAt[request] ?? 0 > restore.time else { return }
         let earlier = settled.updateValue(fate, forKey: request)
-        try tally.ensure(.requestsApplyOnce, earlier == nil, "request \(request.low) \(earlier ?? ""), and then \(fate)")
+        try tally.ensure(.requestsApplyOnce, earlier == nil, "request \(request.parameters) \(earlier ?? ""), and then \(fate)")
     }
 
     // MARK: What the log does
@@ -72,11 +82,14 @@ final class CoordinationOracle {
             let change = operation.payload.changes.first, !Workload.buckets.contains(change.bucket?.name ?? "")
         else { return }
         if case .failure(let error) = results[0] {
-            if error.code == .repeatedRequest { count(.lateAttempt) }
+            if error.code == .repeatedRequest {
+                count(operation.cause?.request?.isInSession == true ? .lateInSession : .lateAttempt)
+            }
             if error.code == .preconditionFailed, change.opType == .checkObject { count(.fenced) }
             if change.opType == .keepLeases { count(.deposedKeeper) }
         } else if let request = operation.cause?.request {
             try settle(request.token, "takes effect at \(entry.index)")
+            replies[request.token] = try? zip(operation.payload.changes, results).first { !$0.0.opType.isCheck }?.1.get()
         }
         if let event = try tenants.applied(change, results[0], at: entry.index.rawValue, tally) { count(event) }
         let before = try advance(to: reference)

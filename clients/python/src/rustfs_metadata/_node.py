@@ -98,7 +98,7 @@ class Node:
         self._unchecked: weakref.WeakKeyDictionary[grpc.Channel, threading.Semaphore] = weakref.WeakKeyDictionary()
         connect = partial(_connection, endpoint, credentials, is_learned, failover_timeout * 2 / 3)
         self._calls = connect(failover_timeout)
-        # For writes without a request id. Pings give up after five sixths of the time.
+        # For writes that cannot be retried. Pings give up after five sixths of the time.
         self._patient = connect(failover_timeout * _PATIENCE * 6 / 5)
         # A connection has a limited number of calls. Watches must not use up those that a release or a keep-alive needs.
         self._connect: Callable[[], Connection] = lambda: connect(failover_timeout)
@@ -174,7 +174,7 @@ class Node:
             raise Unavailable(f"{self.endpoint} no longer belongs to this cluster.", status=grpc.StatusCode.UNAVAILABLE)
 
     def unary(self, name: str, request: Message, answer: type[Answer], timeout: float, is_read: bool, headers: Headers = ()) -> Answer:
-        """`headers`: a request id and the credentials that it belongs to."""
+        """`headers`: a request id or a session's call, and the credentials that it belongs to."""
         return self.unary_with_level(name, request, answer, timeout, is_read, headers)[0]
 
     def unary_with_level(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import math
 import os
@@ -18,13 +19,14 @@ from ._clock import Alarms, now, until
 from ._generated import metadata_pb2 as m
 from ._members import Members
 from ._node import Answer, Answers, Node, Result
+from ._session import Session, request_id
 from .credentials import Headers, Keys
 from .errors import (
     AlreadyExists, InvalidRequest, InvalidState, MetadataError, NotFound, OutcomeUnknown, PreconditionFailed, Unauthenticated, Unavailable,
     Unsupported)
 
 _PAUSE_SECONDS, _PAUSE_SECONDS_MAX = 0.05, 0.7
-# The cluster remembers a request id long enough for a retry that begins within this time.
+# The cluster remembers a write long enough for a retry that begins within this time.
 RETRY_SECONDS_MAX = 300
 # A retry gets these only after the node has ruled out the earlier attempts.
 _VERDICTS = (AlreadyExists, InvalidRequest, InvalidState, NotFound, PreconditionFailed)
@@ -67,6 +69,7 @@ class Nodes:
         self.closed = threading.Event()
         self.keys = keys
         self._is_checked = False
+        self._session = Session(0)
         alarms = Alarms()
         self.members = Members(
             endpoints, lambda endpoint, cluster, learned: Node(endpoint, credentials, keys, alarms, failover_timeout, cluster, learned),
@@ -97,12 +100,13 @@ class Nodes:
         self, name: str, request: Message, answer: type[Answer], timeout: float | None, is_read: bool = False
     ) -> tuple[Answer, str | None]:
         strong = strong_level(request)
-        # A request id would make an eventual write strong.
+        # Protection against retries would make an eventual write strong.
         if is_read or not strong:
             response, level = self.ask(
                 lambda node, rest: node.unary_with_level(name, request, answer, self.admit(request, node, rest), is_read), timeout)
             return response, strong or level or unreported_level(request)
-        return self.write(request, lambda node, rest, headers: node.unary(name, request, answer, rest, False, headers), timeout), strong
+        return self.write(
+            request, lambda node, rest, headers: node.unary(name, request, answer, rest, False, headers), timeout, in_session=True), strong
 
     def stream(self, name: str, request: Message, answer: type[Answer], timeout: float | None = None) -> Answers[Answer]:
         """Returns when a node has given its first answer."""
@@ -110,20 +114,24 @@ class Nodes:
 
     def write(
         self, request: Message, send: Callable[[Node, float, Headers], Result], timeout: float | None,
-        may_repeat: Callable[[], bool] = lambda: True,
+        may_repeat: Callable[[], bool] = lambda: True, in_session: bool = False,
     ) -> Result:
-        """Makes a write take effect at most once. That includes retries after a lost answer."""
-        identity: Headers = (("x-rustfs-request-id", os.urandom(16).hex()),)
+        """Makes a write take effect at most once. That includes retries after a lost answer.
+        `in_session`: not for an upload, which may outlast a session's ticket."""
+        identity: Headers = () if in_session else request_id()
+        slot = contextlib.ExitStack()
         retries = itertools.count(1)
         doubt: OutcomeUnknown | None = None
         began = 0.0
         first: Headers = ()
 
         def attempt(node: Node, rest: float) -> Result:
-            nonlocal doubt, began, first
+            nonlocal doubt, began, first, identity
             if doubt is None:
                 # Nothing has had an effect so far, so to the cluster this is the first attempt.
-                rest = self.admit(request, node, rest)
+                deadline = now() + self.admit(request, node, rest)
+                identity = identity or slot.enter_context(self._usable_session(node, deadline).call())
+                rest = until(deadline)
                 # An id belongs to its caller. With new credentials, a retry might be another caller's, and take effect again.
                 headers = first = identity + self.keys.headers
                 began = now()
@@ -135,14 +143,31 @@ class Nodes:
                 return send(node, rest, headers)
             except OutcomeUnknown as error:
                 doubt = error
+                if error.code == "SessionExpired":
+                    raise
                 raise Unavailable(error.message, code=error.code, status=error.status) from None
+            except MetadataError as error:
+                if error.code != "SessionExpired" or doubt is not None:
+                    raise
+            # The write had no effect.
+            self._session.end()
+            identity = request_id()
+            return attempt(node, until(began + rest))
 
         try:
-            return self.ask(attempt, timeout, may_repeat)
+            with slot:
+                return self.ask(attempt, timeout, may_repeat)
         except Exception as error:
             if doubt is None or error is doubt or isinstance(error, _VERDICTS):
                 raise
             raise doubt from error
+
+    def _usable_session(self, node: Node, deadline: float) -> Session:
+        session = self._session
+        if not session.is_usable:
+            features = node.unary("GetFeatures", m.GetFeaturesRequest(), m.GetFeaturesResponse, until(deadline), True)
+            session = self._session = Session(features.session_ticket)
+        return session
 
     def check(self, node: Node, rest: float, patience: float = math.inf) -> None:
         """Precedes the first call to a cluster. The first endpoint may be in a superseded one, so even a read waits for the choice.
@@ -163,6 +188,7 @@ class Nodes:
                 code="NotImplemented", status=grpc.StatusCode.UNIMPLEMENTED)
         if not self.members.note_features(node, answer, deadline):
             raise Unavailable(f"{node.endpoint} is not known to be in the client's cluster.", status=grpc.StatusCode.UNAVAILABLE)
+        self._session = Session(answer.session_ticket)
         self._is_checked = True
 
     def admit(self, request: Message, node: Node, rest: float) -> float:

@@ -28,6 +28,33 @@ async fn the_client_outlives_the_only_node_that_it_was_given() -> Result<()> {
 }
 
 #[tokio::test]
+async fn concurrent_writes_in_a_session_take_effect_once_while_the_leader_dies() -> Result<()> {
+    let nodes = ask("cluster").await;
+    let client = Client::builder(&nodes, root()).build()?;
+    client.create_bucket("slots").await?;
+    let (stop, stopped) = tokio::sync::watch::channel(false);
+    let mut writers = tokio::task::JoinSet::new();
+    for number in 0..32 {
+        let (client, stopped) = (client.clone(), stopped.clone());
+        writers.spawn(async move {
+            let (mut revision, mut is_last) = (0, false);
+            while !is_last {
+                is_last = *stopped.borrow();
+                revision = client.put_object("slots", &number.to_string(), "".into(), when(Condition::Revision(revision))).await?.revision;
+            }
+            Ok::<_, Error>(())
+        });
+    }
+    ask(&format!("kill {}", nodes[0])).await;
+    stop.send_replace(true);
+    while let Some(writer) = writers.join_next().await {
+        writer.unwrap()?;
+    }
+    assert_ne!(ask(&format!("session_writes {} {}", nodes[1], nodes[2])).await, ["0"]);
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_frozen_node_is_left_and_timeouts_hold() -> Result<()> {
     let mut nodes = ask("cluster").await;
     nodes.reverse();

@@ -75,6 +75,26 @@ async fn a_write_whose_answer_is_lost_takes_effect_once() -> Result<()> {
 }
 
 #[tokio::test]
+async fn a_write_without_a_valid_ticket_has_a_request_id() -> Result<()> {
+    let healthy = with_bucket("tickets").await?;
+    // A later value of `session_ticket` replaces the server's: none, and one that was never given out.
+    for (key, ticket, response_count) in [("none", &b"\x70\x00"[..], 3), ("future", b"\x70\xff\xff\xff\xff\xff\xff\xff\xff\x0f", 4)] {
+        let count = Arc::new(AtomicUsize::new(0));
+        let seen = count.clone();
+        let client = faulty(Client::builder(healthy.endpoints(), root()), move |method, part| {
+            if let ("GetFeatures", Received::Message(features)) = (method, part) {
+                *features = [&features[..], ticket].concat().into();
+            }
+            // The first response that reports success is lost.
+            method == "PutObject" && seen.fetch_add(1, SeqCst) == response_count - 3
+        });
+        client.put_object("tickets", key, "".into(), when(Condition::Absent)).await?;
+        assert_eq!(count.load(SeqCst), response_count);
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_write_that_cannot_be_repeated_stays_in_doubt() -> Result<()> {
     let healthy = with_bucket("doubt").await?;
     let eventual = PutOptions { consistency: WriteConsistency::Eventual, ..default() };
