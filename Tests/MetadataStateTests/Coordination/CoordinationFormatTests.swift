@@ -33,10 +33,7 @@ import Testing
             .done, .put(put), .deleted(DeleteObjectResult(versionID: .null, isDeleteMarker: true, revision: 7)),
             .uploadCreated(UploadID(position: position)), .number(7), .read(read),
         ]
-        var slot = RequestRecord(expiresMilliseconds: 5, parameters: 6, attempt: 7)
-        (slot.account, slot.user, slot.ticket) = ("a", "u", 8)
         return [
-            sample(slot, "8:5 8:6 8:7 4:0 'a 'u 8:8"),
             sample(
                 CoordinationState(lastRevision: 5, censusKey: [6], leaseCount: 7, expiredLeaseCount: 8), "8:5 4:1 6 8:7 8:8"),
             sample(
@@ -97,6 +94,13 @@ import Testing
         let layouts: [UInt8] = records.map { $0.encode()[0] }
         #expect(layouts == [1, 2, 1, 3])
         #expect(records.map(\.isSequencedByRevision) == [false, false, false, true])
+    }
+
+    @Test("A slot's ticket follows the other fields of its record")
+    func slotTicket() {
+        var slot = RequestRecord(expiresMilliseconds: 5, parameters: 6, attempt: 7)
+        (slot.account, slot.user, slot.ticket) = ("a", "u", 8)
+        #expect(slot.encode() == ControlFormatTests.bytes("1 8:5 8:6 8:7 4:0 'a 'u 8:8"))
     }
 
     @Test("A lease's user follows its other fields")

@@ -155,7 +155,7 @@ import Testing
         let changes = [Sample.delete("b", "absent", .null)]
         for sequence in 1...UInt64(RecentCalls.pageCountMax * 2 + 50) {
             // Long names fill a page with two calls.
-            let attempt = call(sequence, slot: sequence % 5, user: String(repeating: "\(sequence / 3 % 2)", count: 1900))
+            let attempt = call(sequence, slot: sequence % 5, user: String(repeating: "\(sequence / 3 % 2)", count: 1950))
             try send(attempt, changes)
             _ = try together.apply(operation(attempt, changes), at: harness.index, in: transaction, effects: &effects)
             if sequence % 200 == 0 || sequence < 10 { try harness.reload() }
@@ -176,7 +176,7 @@ import Testing
         _ = try fence(call(3, slot: 2, attempt: 1, user: "u"))
         let page = try harness.reader.record(
             Array("session-page/".utf8) + [UInt8](repeating: 0, count: 8), in: KeySchema.system, SessionPage.decode)
-        let ticket = (0..<8).map { "\(ticket >> (8 * $0) & 255)" }.joined(separator: " ")
+        let ticket: String = withUnsafeBytes(of: self.ticket.littleEndian, Array.init).map(\.description).joined(separator: " ")
         // The result expires at 361,000 ms.
         let fields = "1 8:0  2 'a 'u  1 8:2 8:7 8:3 \(ticket) 40 130 6:5 4:5 4:1 0  0 8:2 8:7"
         #expect(page?.bytes == ControlFormatTests.bytes(fields))
