@@ -71,7 +71,7 @@ extension MetadataService {
     /// 0 tells a client to use request ids, which is always safe.
     func sessionTicket() async -> UInt64 {
         guard engine.runs(.safeDefaults) else { return 0 }
-        let ticket = try? await coordinator.engine.read(.eventual) { reader throws(MetadataReadError) in
+        let ticket = try? await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
             try reader.metadata.sessionTicket()
         }
         return ticket ?? 0

@@ -1,6 +1,6 @@
-import Authorization
+package import Authorization
 import Checksum
-import MetadataState
+package import MetadataState
 import TextFormats
 
 /// What the headers `x-rustfs-session` and `x-rustfs-call` say (docs/reference/coordination.md).
