@@ -10,8 +10,9 @@ struct SessionState {
     var isChanged = false
 }
 
-/// Clients' sessions (docs/decisions/0034-client-sessions.md). A session has slots, and a slot has one call at a time, so only its last call
-/// is kept. A first attempt goes into `RecentCalls`. A retry moves the call to a `RequestRecord`, and goes on as with a request id.
+/// Clients' sessions (docs/decisions/0034-client-sessions.md). A session has slots, and a slot has one call at a time, so only
+/// its last call is kept. A first attempt goes into `RecentCalls`. A retry moves the call to a `RequestRecord`, and goes on as with
+/// a request id.
 extension MetadataStateMachine {
     /// What decides whether a slot accepts an attempt.
     struct LastCall {
