@@ -147,6 +147,21 @@ struct EngineTests {
         }
     }
 
+    @Test("Copies of a watch's iterator each get every change")
+    func copiedWatch() async throws {
+        try await withEngine { engine in
+            var first = engine.watch(after: try await engine.changePosition(), prefix: "a/").makeAsyncIterator()
+            try await engine.putObject("a/0", in: "data", .bytes([]))
+            #expect(try await first.next()?.key == "a/0")
+            var second = first
+            for key in ["a/1", "b", "a/2"] { try await engine.putObject(key, in: "data", .bytes([])) }
+            for key in ["a/1", "a/2"] {
+                #expect(try await first.next()?.key == key)
+                #expect(try await second.next()?.key == key)
+            }
+        }
+    }
+
     @Test("A closed engine says so, and a watch of it ends with an error")
     func closing() async throws {
         defer { try? FileManager.default.removeItem(atPath: directory) }

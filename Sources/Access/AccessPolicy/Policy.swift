@@ -19,6 +19,8 @@ package final class Policy: Sendable {
     package let kind: Kind
     /// Of its text.
     package let byteCount: Int
+    /// Whether a condition or a variable asks for the time, so that a decision can change by itself.
+    package let readsClock: Bool
     let statements: [Statement]
 
     private init(name: String, kind: Kind, statements: [Statement], byteCount: Int) {
@@ -26,6 +28,11 @@ package final class Policy: Sendable {
         self.name = name
         self.kind = kind
         self.statements = statements
+        readsClock = statements.contains { statement in
+            statement.keys.contains {
+                if case .asked(let key) = $0 { key.name == .currentTime || key.name == .epochTime } else { false }
+            }
+        }
     }
 
     /// What an editor does not show before a policy's first brace; empty if there is nothing of that kind.

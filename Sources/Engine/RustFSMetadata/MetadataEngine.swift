@@ -27,7 +27,6 @@ public final class EngineCore: Sendable {
     let exporter: BackupExporter
     let directory: String
     let reservedByteCount: Int
-    let queueWatch: QueueWatch
     let latencies = EngineLatencies()
     private let workers: WorkerGroup
     /// Nil once the engine is closed: the directory is free for another one.
@@ -43,7 +42,6 @@ public final class EngineCore: Sendable {
         self.engine = engine
         directory = AbsolutePath.of(configuration.directory)
         reservedByteCount = configuration.reservedByteCount
-        queueWatch = QueueWatch(engine)
         self.lock = Mutex(lock)
         owner = Owner(canonicalID: configuration.owner, displayName: configuration.owner)
         exporter = BackupExporter(engine.backupSource, logger: configuration.logger)

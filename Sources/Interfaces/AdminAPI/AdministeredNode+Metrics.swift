@@ -29,6 +29,10 @@ extension AdministeredNode {
             .counter("lifecycle_failures", "Passes on this node that an error interrupted.", figures.failureCount),
             .counter(
                 "lease_keep_alives", "Lease renewals that clients have sent to this node.", coordinator.leases.keepAliveCount),
+            .gauge("watchers", "Watches of the change feed that are open on this node.", coordinator.watchers.count),
+            .counter(
+                "watcher_wakeups", "Times that a watcher was woken for changes, a progress message or a check of its right.",
+                coordinator.watchers.wakeCount),
             .gauge("client_memory_waiting_requests", "Requests that wait in line for memory.", budget.waitingCount),
         ]
         return own + (stored ?? [])

@@ -3,7 +3,7 @@ import MetadataState
 /// Decides when the watch of a lock's contender is told of changes (`WatchRequest.contender_prefix`). Otherwise each handover would
 /// cost two messages for every contender. It only delays changes, and never omits one.
 struct ContenderPacing {
-    static let delayMilliseconds: UInt64 = 50
+    static let delay = Duration.milliseconds(50)
     /// With a longer queue it starts over.
     private static let keyCountMax = 256
 

@@ -17,7 +17,7 @@ extension MetadataService {
     /// Nil if the body is too large, or if the caller could not read it with GetObject.
     /// - Parameter listing: the request that admitted the caller to the bucket.
     func content(of object: SmallObject, key: [UInt8], listedBy listing: ClientRequest) async throws(S3Error) -> RPCContent? {
-        guard var bytes = object.bytes else { return nil }
+        guard object.bytes != nil else { return nil }
         let info = object.info
         var request = listing
         (request.operation, request.key, request.options) = (.getObject, key, [:])
@@ -26,6 +26,13 @@ extension MetadataService {
             try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request)
         }
         guard request.isCostlyToDecide ? try await access.deciding(for: request, decide) : try decide() else { return nil }
+        return try await content(of: object)
+    }
+
+    /// The same for a caller who may read it.
+    func content(of object: SmallObject) async throws(S3Error) -> RPCContent? {
+        guard var bytes = object.bytes else { return nil }
+        let info = object.info
         let cipher: ObjectCipher?
         do throws(S3Error) { cipher = try await objects.cipher(for: info.protection?.encryption, customerKey: nil) } catch {
             // An object whose key is the customer's, or is gone, must not end the stream at every attempt.
@@ -35,51 +42,9 @@ extension MetadataService {
         do throws(EngineError) { bytes = try cipher?.open(bytes, of: info) ?? bytes } catch { throw S3Error(error) }
         return try RPCContent(info, bytes)
     }
-
-    /// The versions that the first changes have made, as many as fill a message. Nil for one that is not there any more.
-    /// - Parameter isFiltered: the watcher may not be told of a later change, so a later revision with the same body counts too.
-    func versions(madeBy changes: ArraySlice<ListedChange>, isFiltered: Bool) async throws(S3Error) -> [SmallObject?] {
-        guard changes.contains(where: \.record.leavesVersion) else { return changes.map { _ in nil } }
-        let byteCountMax = Self.fullMessageByteCount
-        do throws(EngineError) {
-            return try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
-                var (versions, byteCount) = ([SmallObject?](), 0)
-                for change in changes where byteCount < byteCountMax {
-                    let version = try reader.version(madeBy: change.record, orRevised: isFiltered)
-                    versions.append(version)
-                    byteCount += version?.contentByteCount ?? 0
-                }
-                return versions
-            }
-        } catch { throw S3Error(error) }
-    }
 }
 
 extension SmallObject {
     /// Roughly its size in a message, where each external part also has a size and an ETag.
     var contentByteCount: Int { (bytes?.readableBytes ?? 0) + 64 * info.parts.count }
-}
-
-extension ChangeRecord {
-    fileprivate var leavesVersion: Bool { revision != 0 && kind != .objectDeleted && kind != .deleteMarkerCreated }
-}
-
-extension EngineReader {
-    fileprivate func version(madeBy change: ChangeRecord, orRevised: Bool) throws(MetadataReadError) -> SmallObject? {
-        guard change.leavesVersion, let bucket = try bucket(named: change.bucket), bucket.id == change.bucketID else {
-            return nil
-        }
-        do throws(MetadataReadError) {
-            let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID, in: bucket)
-            let record = version.record
-            let hasSameBody = record.etag == change.etag && record.size == change.size
-            return record.revision == change.revision || orRevised && hasSameBody
-                ? try metadata.smallObject(version, in: bucket) : nil
-        } catch {
-            guard case .failed(let cause) = error, [.noSuchKey, .noSuchVersion, .deleteMarker].contains(cause.code) else {
-                throw error
-            }
-            return nil
-        }
-    }
 }

@@ -12,7 +12,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
     let coordinator: Coordinator
     let limits: S3Limits
     let failures: FailureLog
-    let changeTail = ChangeTail()
+    let watchedBodies = WatchedBodies()
 
     var engine: Engine { access.engine }
     var access: AccessDecider<Engine> { objects.access }

@@ -15,11 +15,16 @@ extension Administrator {
                 _ = try await engine.getBucket(BucketReference(name: bucket, requiredOwner: nil), read: .eventual)
             }
         }
-        let page = try await engine.listChanges(request)
-        guard page.changes.isEmpty, page.isLast, waitMilliseconds > 0 else { return page }
-        await engine.awaitChange(after: page.end.index, milliseconds: waitMilliseconds)
-        (request.after, request.history) = (page.end, page.history)
-        return try await engine.listChanges(request)
+        let deadline = ContinuousClock.now + .milliseconds(waitMilliseconds)
+        var subscription: FeedSubscription?
+        while true {
+            let page = try await engine.listChanges(request)
+            guard page.changes.isEmpty, page.isLast, .now < deadline, !Task.isCancelled else { return page }
+            // A subscription must be older than the read that its wait follows.
+            let wake = await subscription?.wait(FeedWait(after: page.end, history: page.history, until: deadline))
+            subscription = subscription ?? coordinator.watchers.subscribe(to: FeedInterest(request))
+            (request.after, request.history) = (wake?.position ?? page.end, page.history)
+        }
     }
 
     /// Waits until this node's state is fit for a backup. Unless `mayLag`, it then has all acknowledged writes.

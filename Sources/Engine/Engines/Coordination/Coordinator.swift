@@ -1,10 +1,11 @@
 package import Logging
 package import MetadataState
 
-/// A node's services for leases and outside stores, and the reads for external bodies and request ids.
+/// A node's services for leases, watchers and outside stores, and the reads for external bodies and request ids.
 package final class Coordinator: Sendable {
     package let engine: any CoordinatedEngine
     package let leases: LeaseService
+    package let watchers: FeedWatchers
     package let mover: OutsideMover
     package let collector: OutsideCollector
     package let scrub: OutsideScrub
@@ -12,6 +13,7 @@ package final class Coordinator: Sendable {
     package init(_ engine: any CoordinatedEngine, logger: Logger) {
         self.engine = engine
         leases = LeaseService(engine)
+        watchers = FeedWatchers(engine)
         mover = OutsideMover(engine, logger: logger)
         collector = OutsideCollector(engine, logger: logger)
         scrub = OutsideScrub(engine, logger: logger)

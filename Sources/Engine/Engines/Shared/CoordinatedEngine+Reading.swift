@@ -6,7 +6,7 @@ import RequestLog
 
 extension CoordinatedEngine {
     /// Reads one view where the caller is, if the store can answer from memory, else on the pool.
-    func read<Value: Sendable>(
+    package func read<Value: Sendable>(
         _ options: ReadOptions, _ body: @escaping @Sendable (EngineReader) throws(MetadataReadError) -> Value
     ) async throws(EngineError) -> Value {
         try await read(in: try await view(options), body)
@@ -141,7 +141,13 @@ extension CoordinatedEngine {
 
     package func index(of read: ReadOptions) async throws(EngineError) -> UInt64 { try await view(read).applied.index }
 
-    package func awaitChange(after index: UInt64) async { await publication.wait(beyond: index) }
+    package func awaitChange(after index: UInt64) async {
+        guard let applied = publication.appliedIndex, applied <= index else { return }
+        // Thousands of views are published in a second, and the caller should not read the feed for each.
+        let earliest = ContinuousClock.now + .milliseconds(10)
+        await publication.wait(beyond: index)
+        if earliest > .now { try? await Task.sleep(until: earliest) }
+    }
 
     // MARK: Objects
 

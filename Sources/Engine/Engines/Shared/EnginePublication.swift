@@ -30,11 +30,7 @@ package final class EnginePublication: Sendable {
     /// The node cannot reach a quorum, or its replica has stopped, so newer views are not to be expected.
     package var isCutOff: Bool { lacksQuorum.load(ordering: .relaxed) }
 
-    /// Waits that have a deadline end early while the node is cut off.
-    package func setCutOff(_ isCutOff: Bool) {
-        lacksQuorum.store(isCutOff, ordering: .relaxed)
-        bell.setHurrying(isCutOff)
-    }
+    package func setCutOff(_ isCutOff: Bool) { lacksQuorum.store(isCutOff, ordering: .relaxed) }
 
     /// Nil on a single node, and until the node has joined one. No cluster has the id 0.
     package var cluster: UInt64? {
@@ -72,14 +68,7 @@ package final class EnginePublication: Sendable {
     }
 
     /// Returns when the newest view shows more than this entry, or the engine is closed, or the task cancelled.
-    package func wait(beyond index: UInt64) async {
-        if let applied = appliedIndex, applied <= index { await wait(beyond: index, pace: WatchPace()) }
-    }
-
-    /// As the other, but no sooner than the pace allows, even if the view is there already. Also returns soon after the deadline.
-    package func wait(beyond index: UInt64, pace: WatchPace, until deadline: ContinuousClock.Instant? = nil) async {
-        await bell.wait(beyond: index, isPrompt: pace.isPrompt, until: deadline)
-    }
+    package func wait(beyond index: UInt64) async { await bell.wait(beyond: index) }
 
     /// Publishes the state after a commit with these effects.
     package func publish(_ snapshot: RocksDBSnapshot, applied: AppliedRecord, after effects: ApplyEffects) {

@@ -77,9 +77,8 @@ public struct ChangePage: Sendable, Hashable {
     /// Whether there were no further changes at the time of the call.
     public var isLast: Bool
 
-    fileprivate init(_ request: ListChanges, withBodies: Bool, from engine: any EngineCore.Engine) async throws(EngineError) {
-        let page = try await engine.listChanges(request)
-        changes = page.changes.map { Change($0, history: page.history) }
+    fileprivate init(_ page: FeedPage, withBodies: Bool, from engine: any EngineCore.Engine) async throws(EngineError) {
+        changes = page.changes.map { Change($0.listed, history: page.history) }
         position = ChangePosition(history: page.history, page.end)
         isLast = page.isLast
         guard withBodies, !changes.isEmpty else { return }
@@ -102,10 +101,11 @@ public struct Changes: AsyncSequence, Sendable {
     public typealias Failure = MetadataError
 
     let engine: any EngineCore.Engine
+    let watchers: FeedWatchers
     let request: ListChanges
     let withBodies: Bool
 
-    public func makeAsyncIterator() -> Iterator { Iterator(engine: engine, request: request, withBodies: withBodies) }
+    public func makeAsyncIterator() -> Iterator { Iterator(self) }
 
     public struct Iterator: AsyncIteratorProtocol {
         let engine: any EngineCore.Engine
@@ -113,12 +113,13 @@ public struct Changes: AsyncSequence, Sendable {
         let withBodies: Bool
         /// In reverse.
         var page: [Change] = []
-        private var pace = WatchPace()
+        private let watchers: FeedWatchers
+        private var subscription: FeedSubscription?
+        /// Set if the last page reached the end of the feed.
+        private var wait: FeedWait?
 
-        init(engine: any EngineCore.Engine, request: ListChanges, withBodies: Bool) {
-            self.engine = engine
-            self.request = request
-            self.withBodies = withBodies
+        init(_ changes: Changes) {
+            (engine, watchers, request, withBodies) = (changes.engine, changes.watchers, changes.request, changes.withBodies)
         }
 
         /// Waits for the next change.
@@ -136,19 +137,33 @@ public struct Changes: AsyncSequence, Sendable {
 
         public mutating func next() async throws(MetadataError) -> Change? { try await next(isolation: nil) }
 
-        /// - Parameter mayWait: at the end of the feed, it returns only once there may be more.
+        /// - Parameter mayWait: at the end of the feed, it first waits until there may be more.
         mutating func readPage(mayWait: Bool, isolation actor: isolated (any Actor)?) async throws(MetadataError) {
+            // A copy of an iterator goes its own way.
+            if !isKnownUniquelyReferenced(&self.subscription) { (self.subscription, wait) = (nil, nil) }
+            let subscription = subscription ?? watchers.subscribe(to: FeedInterest(request))
+            self.subscription = subscription
+            if let wait = wait.take(), mayWait {
+                request.goOn(from: ChangePosition(history: request.history, await subscription.wait(wait).position))
+                if Task.isCancelled { return }
+            }
             let request = request
             let found = try await answering { () async throws(EngineError) in
-                try await ChangePage(request, withBodies: withBodies, from: engine)
+                try await ChangePage(try await subscription.next(request, from: engine), withBodies: withBodies, from: engine)
             }
             self.request.goOn(from: found.position)
             page = found.changes.reversed()
-            pace.found(page.count)
-            if mayWait, page.isEmpty, found.isLast {
-                await engine.publication.wait(beyond: found.position.position.index, pace: pace)
-            }
+            guard found.isLast else { return }
+            wait = FeedWait(after: found.position.position, history: found.position.history, foundCount: page.count)
         }
+    }
+}
+
+extension FeedSubscription {
+    /// The next page of the request that it was made for.
+    func next(_ request: ListChanges, from engine: any EngineCore.Engine) async throws(EngineError) -> FeedPage {
+        if let page = page(after: request.after, history: request.history) { return page }
+        return FeedPage(try await engine.listChanges(request))
     }
 }
 
@@ -180,7 +195,7 @@ extension MetadataEngine {
     ) async throws(MetadataError) -> ChangePage {
         let request = ListChanges(position, buckets, prefix)
         return try await answering { () async throws(EngineError) in
-            try await ChangePage(request, withBodies: withBodies, from: engine)
+            try await ChangePage(FeedPage(try await engine.listChanges(request)), withBodies: withBodies, from: engine)
         }
     }
 
@@ -201,16 +216,18 @@ extension MetadataEngine {
     public func watch(after position: ChangePosition?, buckets: Set<String> = [], prefix: String = "", withBodies: Bool)
         -> Changes
     {
-        Changes(engine: engine, request: ListChanges(position, buckets, prefix), withBodies: withBodies)
+        Changes(
+            engine: engine, watchers: core.coordinator.watchers, request: ListChanges(position, buckets, prefix),
+            withBodies: withBodies)
     }
 }
 
 extension EngineReader {
     /// The versions that the first changes made, up to about a megabyte, like a page of a listing.
-    fileprivate func objects(of changes: [ListedChange]) throws(MetadataReadError) -> [SmallObject?] {
+    fileprivate func objects(of changes: [FeedChange]) throws(MetadataReadError) -> [SmallObject?] {
         var (objects, byteCount): ([SmallObject?], Int) = ([], 0)
         for change in changes where byteCount < 1 << 20 {
-            let object = try object(madeBy: change.record)
+            let object = try object(madeBy: change.listed.record)
             objects.append(object)
             byteCount += object?.bytes?.readableBytes ?? 0
         }

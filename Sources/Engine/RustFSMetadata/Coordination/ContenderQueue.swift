@@ -230,9 +230,23 @@ struct ContenderQueue: Sendable {
 
     /// Returns when one of the keys may have changed, or when cancelled. - Parameter keys: nil for any key of the queue.
     func waitForChange(of keys: [String]?, after position: ChangePosition) async throws(MetadataError) {
-        let wanted: [[UInt8]]? = keys?.map { Array($0.utf8) }
+        var request = ListChanges(after: nil, buckets: [bucket], prefix: Array(prefix.utf8))
+        request.goOn(from: position)
+        let wanted: [[UInt8]] = keys?.map { Array($0.utf8) } ?? []
+        // Only the keys themselves are watched, so a handover wakes only the next in line.
+        let subscription = store.core.coordinator.watchers.subscribe(
+            to: FeedInterest(buckets: request.buckets, prefixes: keys == nil ? [request.prefix] : wanted))
         do throws(EngineError) {
-            try await store.core.queueWatch.wait(for: wanted, under: Array(prefix.utf8), in: bucket, after: position)
+            while !Task.isCancelled {
+                let page = try await subscription.next(request, from: store.core.engine)
+                for change in page.changes {
+                    let key = change.listed.record.key
+                    if keys == nil ? key.count == request.prefix.count + Self.digitCount : wanted.contains(key) { return }
+                }
+                let end =
+                    page.isLast ? await subscription.wait(FeedWait(after: page.end, history: page.history)).position : page.end
+                request.goOn(from: ChangePosition(history: page.history, end))
+            }
         } catch {
             // The engine reports a cancelled read as `unavailable`.
             if Task.isCancelled || error.code == .changesExpired || error.code == .historyChanged { return }

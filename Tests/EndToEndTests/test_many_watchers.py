@@ -1,0 +1,94 @@
+"""A write wakes only its own watchers, and watchers that share a body do not share the right to it."""
+
+import itertools
+
+import grpc
+import pytest
+import test_grpc_access
+import test_iam
+from support.cluster import wait_until
+from support.rpc import Store
+from test_grpc import put
+from test_grpc_access import DENIED, TAGS, changes, rest_of
+from test_iam import allow
+from test_monitoring import page, value
+
+grant, iam, user = test_grpc_access.grant, test_iam.iam, test_iam.user
+NO_PROGRESS = {"progress_interval_ms": 3_600_000, "timeout": 60}
+
+
+@pytest.fixture
+def store(server):
+    return Store(server.grpc_address)
+
+
+def metric(server, name):
+    return value(page(server), f"rustfs_metadata_{name}")
+
+
+def begun(watch):
+    next(watch)
+    return watch
+
+
+def test_writes_of_other_keys_wake_no_watcher(server, store, bucket):
+    watches = [begun(store.Watch(buckets=[bucket], prefixes=[f"quiet/{number}/"], **NO_PROGRESS)) for number in range(50)]
+    assert metric(server, "watchers") >= 50
+    before = metric(server, "watcher_wakeups_total")
+    for number in range(100):
+        store.PutObject(**put(bucket, f"quiet/{number}"))
+    store.PutObject(**put(bucket, "quiet/7/own"))
+    assert next(changes(watches[7])).key == "quiet/7/own"
+    assert 1 <= metric(server, "watcher_wakeups_total") - before < 50
+    for watch in watches:
+        watch.cancel()
+    wait_until(lambda: metric(server, "watchers") < 50, 30, lambda: "the watchers have not left")
+
+
+def test_progress_reports_the_writes_of_others(store, bucket):
+    watch = begun(store.Watch(buckets=[bucket], prefixes=["quiet/"], progress_interval_ms=100, timeout=60))
+    store.PutObject(**put(bucket, "other"))
+    *_, last = store.ListObjects(bucket=bucket)
+    answer = next(answer for answer in watch if answer.position.index >= last.position.index)
+    assert (list(answer.changes), answer.mid_transaction, answer.position.history) == ([], False, last.position.history)
+    watch.cancel()
+
+
+def test_an_idle_watch_ends_when_its_right_is_revoked(iam, user, grant, bucket):
+    watch = begun(grant(allow("s3:ListBucketVersions", bucket)).Watch(buckets=[bucket], prefixes=["quiet/"], **NO_PROGRESS))
+    iam.delete_user_policy(UserName=user[0], PolicyName="p")
+    assert rest_of(watch) == ([], DENIED)
+
+
+def test_a_watch_of_a_prefix_ends_with_its_bucket(store):
+    store.CreateBucket(bucket="watched-by-prefix")
+    watch = begun(store.Watch(buckets=["watched-by-prefix"], prefixes=["quiet/"], **NO_PROGRESS))
+    store.DeleteBucket(bucket="watched-by-prefix")
+    assert rest_of(watch) == ([], ("NOT_FOUND", "NoSuchBucket"))
+
+
+def test_each_watcher_needs_its_own_right_to_a_shared_body(store, s3, grant, bucket):
+    reader = grant(allow("s3:ListBucketVersions", bucket), allow("s3:GetObject", f"{bucket}/open/*"))
+    callers = [store, reader] * 20
+    watches = [changes(begun(caller.Watch(buckets=[bucket], with_bodies=True, **NO_PROGRESS))) for caller in callers]
+    store.PutObject(**put(bucket, "closed", b"1", tags=TAGS))
+    s3.put_object(Bucket=bucket, Key="open/encrypted", Body=b"2", ServerSideEncryption="AES256")
+    store.PutObject(**put(bucket, "open/long", b"3" * 100_000, tags=TAGS))
+    for caller, watch in zip(callers, watches):
+        told = [(change.content.data, bool(change.tags)) for change in itertools.islice(watch, 3)]
+        is_owner = caller is store
+        assert told == [(b"1" if is_owner else b"", is_owner), (b"2", False), (b"3" * 100_000, is_owner)]
+
+
+def test_a_slow_watcher_does_not_get_a_deleted_body_that_another_has_read(server, store, bucket):
+    slow = Store(server.grpc_address)
+    # The window stays small, so the watch lags while nobody reads it.
+    slow.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
+    quick, late = (changes(begun(each.Watch(buckets=[bucket], with_bodies=True, **NO_PROGRESS))) for each in (store, slow))
+    for number in range(20):
+        store.PutObject(**put(bucket, f"filler/{number}", bytes(128 << 10)))
+        next(quick)
+    store.PutObject(**put(bucket, "secret", b"secret"))
+    assert next(quick).content.data == b"secret"
+    store.DeleteObject(bucket=bucket, key="secret")
+    assert not next(change for change in late if change.key == "secret").HasField("content")
