@@ -8,15 +8,13 @@ private struct Node {
     typealias ID = UInt64
 
     var now = ContinuousClock.now
-    var router = FeedRouter<ID>(now: .now)
+    var router: FeedRouter<ID>
     var feed: [ListedChange] = []
     var index: UInt64 = 1
     var history: UInt64 = 7
     var access: AccessVersions?
 
-    init() {
-        router = FeedRouter(now: now)
-    }
+    init() { router = FeedRouter(now: now) }
 
     var end: CommitPosition { CommitPosition(index: index, offset: .max) }
 

@@ -52,13 +52,15 @@ struct WatchMessage {
         return exchange(&bytes, with: ByteBuffer())
     }
 
+    /// A tag, and a number or a length as a varint.
     private mutating func write(_ tag: UInt8, _ number: UInt64) {
-        var (varint, count, rest) = (InlineArray<11, UInt8>(repeating: tag), 1, number)
-        repeat {
-            varint[count] = UInt8(rest & 0x7F) | (rest > 0x7F ? 0x80 : 0)
-            (count, rest) = (count + 1, rest >> 7)
-        } while rest > 0
-        bytes.writeBytes(varint.span.extracting(first: count).bytes)
+        bytes.writeInteger(tag)
+        var rest = number
+        while rest > 0x7F {
+            bytes.writeInteger(UInt8(truncatingIfNeeded: rest) | 0x80)
+            rest >>= 7
+        }
+        bytes.writeInteger(UInt8(rest))
     }
 
     /// The field `content` of a change.

@@ -89,7 +89,7 @@ package struct FeedRouter<Waiter: Sendable>: Sendable {
     package private(set) var doubtCount = 0
     package private(set) var wakeCount: UInt64 = 0
 
-    init(now: Instant) { (earliestBeat, eagerUntil, lastConfirmed, nextRead) = (now, now, now, now) }
+    package init(now: Instant) { (earliestBeat, eagerUntil, lastConfirmed, nextRead) = (now, now, now, now) }
 
     package var watcherCount: Int { watchers.count }
     /// When to call `beat`.
