@@ -32,6 +32,21 @@ struct AdministratorTests {
         try await administrator.read { reader throws(MetadataReadError) in try reader.queueingBuckets().map(\.bucket) }
     }
 
+    @Test("A long poll sleeps through the changes of other keys, and ends at its deadline")
+    func longPoll() async throws {
+        try await withAdministrator { administrator, engine in
+            let start = try await engine.listChanges(ListChanges(after: nil, maxChanges: 0))
+            let request = ListChanges(after: start.end, history: start.history, buckets: ["bucket"], prefix: Array("own".utf8))
+            async let page = administrator.changes(request, fromOldest: false, waitMilliseconds: 60_000)
+            for number in 0..<50 { try await engine.put("other/\(number)", "") }
+            try await engine.put("own", "")
+            #expect(try await page.changes.map(\.record.key) == [Array("own".utf8)])
+
+            let quiet = ListChanges(after: nil, buckets: ["bucket"])
+            #expect(try await administrator.changes(quiet, fromOldest: false, waitMilliseconds: 100).changes == [])
+        }
+    }
+
     @Test(
         "Concurrent changes of different limits all take effect, and a quota ends with its last limit",
         arguments: [SetQuota.Scope.bucket, .account])

@@ -1,8 +1,8 @@
 import Authorization
-import Engines
-import GRPCServer
-import MetadataState
-import NIOCore
+package import Engines
+package import GRPCServer
+package import MetadataState
+package import NIOCore
 import SharedOperations
 import SwiftProtobuf
 
@@ -10,7 +10,7 @@ import SwiftProtobuf
 ///
 /// Encoded fields can simply follow one another (protobuf.dev/programming-guides/encoding), so only lengths and positions are
 /// written here.
-struct WatchMessage {
+package struct WatchMessage {
     /// A field's number and wire type.
     private enum Tag {
         static let changes: UInt8 = 1 << 3 | 2, position: UInt8 = 2 << 3 | 2, midTransaction: UInt8 = 3 << 3
@@ -23,10 +23,13 @@ struct WatchMessage {
 
     private var bytes = ByteBuffer()
 
+    package init() {}
+
     var byteCount: Int { bytes.readableBytes }
 
     /// - Parameter content: from `encode(_:)`.
-    mutating func append(_ change: FeedChange, history: UInt64, withTags: Bool, content: ByteBuffer?) throws(GRPCStatus) {
+    package mutating func append(_ change: FeedChange, history: UInt64, withTags: Bool, content: ByteBuffer?) throws(GRPCStatus)
+    {
         func encode() throws(GRPCStatus) -> ByteBuffer {
             var message = RPCChange(change.listed, history: history)
             if !withTags { message.tags = [] }
@@ -41,7 +44,7 @@ struct WatchMessage {
     }
 
     /// Finishes a message that has all changes up to that position, and begins the next.
-    mutating func finish(at end: CommitPosition, history: UInt64) -> ByteBuffer {
+    package mutating func finish(at end: CommitPosition, history: UInt64) -> ByteBuffer {
         write(Tag.position, 0)
         let start = bytes.writerIndex
         write(Tag.history, history)
@@ -64,7 +67,7 @@ struct WatchMessage {
     }
 
     /// The field `content` of a change.
-    static func encode(_ content: RPCContent) throws(GRPCStatus) -> ByteBuffer {
+    package static func encode(_ content: RPCContent) throws(GRPCStatus) -> ByteBuffer {
         try encode(fields: .with { $0.content = content })
     }
 
