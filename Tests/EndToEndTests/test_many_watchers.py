@@ -11,7 +11,7 @@ from support.rpc import Store
 from test_grpc import put
 from test_grpc_access import DENIED, TAGS, changes, rest_of
 from test_iam import allow
-from test_monitoring import page, value
+from test_monitoring import value
 
 grant, iam, user = test_grpc_access.grant, test_iam.iam, test_iam.user
 NO_PROGRESS = {"progress_interval_ms": 3_600_000, "timeout": 60}
@@ -23,7 +23,7 @@ def store(server):
 
 
 def metric(server, name):
-    return value(page(server), f"rustfs_metadata_{name}")
+    return value(server.admin("/metrics")[1], f"rustfs_metadata_{name}")
 
 
 def begun(watch):
