@@ -301,7 +301,10 @@ let package = Package(
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
         tests(
             "Tests/GRPCAPITests",
-            ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "NIOCore", "SharedOperations", "SwiftProtobuf"]),
+            [
+                "Authorization", "Engines", "GRPCAPI", "GRPCServer", "MetadataState", "NIOCore", "SharedOperations",
+                "SwiftProtobuf",
+            ]),
         tests(
             "Tests/GRPCServerTests",
             [

@@ -42,51 +42,9 @@ extension MetadataService {
         do throws(EngineError) { bytes = try cipher?.open(bytes, of: info) ?? bytes } catch { throw S3Error(error) }
         return try RPCContent(info, bytes)
     }
-
-    /// The versions that the first changes have made, as many as fill a message. Nil for one that is not there any more.
-    /// - Parameter isFiltered: the watcher may not be told of a later change, so a later revision with the same body counts too.
-    func versions(madeBy changes: ArraySlice<ListedChange>, isFiltered: Bool) async throws(S3Error) -> [SmallObject?] {
-        guard changes.contains(where: \.record.leavesVersion) else { return changes.map { _ in nil } }
-        let byteCountMax = Self.fullMessageByteCount
-        do throws(EngineError) {
-            return try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
-                var (versions, byteCount) = ([SmallObject?](), 0)
-                for change in changes where byteCount < byteCountMax {
-                    let version = try reader.version(madeBy: change.record, orRevised: isFiltered)
-                    versions.append(version)
-                    byteCount += version?.contentByteCount ?? 0
-                }
-                return versions
-            }
-        } catch { throw S3Error(error) }
-    }
 }
 
 extension SmallObject {
     /// Roughly its size in a message, where each external part also has a size and an ETag.
     var contentByteCount: Int { (bytes?.readableBytes ?? 0) + 64 * info.parts.count }
-}
-
-extension ChangeRecord {
-    fileprivate var leavesVersion: Bool { revision != 0 && kind != .objectDeleted && kind != .deleteMarkerCreated }
-}
-
-extension EngineReader {
-    fileprivate func version(madeBy change: ChangeRecord, orRevised: Bool) throws(MetadataReadError) -> SmallObject? {
-        guard change.leavesVersion, let bucket = try bucket(named: change.bucket), bucket.id == change.bucketID else {
-            return nil
-        }
-        do throws(MetadataReadError) {
-            let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID, in: bucket)
-            let record = version.record
-            let hasSameBody = record.etag == change.etag && record.size == change.size
-            return record.revision == change.revision || orRevised && hasSameBody
-                ? try metadata.smallObject(version, in: bucket) : nil
-        } catch {
-            guard case .failed(let cause) = error, [.noSuchKey, .noSuchVersion, .deleteMarker].contains(cause.code) else {
-                throw error
-            }
-            return nil
-        }
-    }
 }
