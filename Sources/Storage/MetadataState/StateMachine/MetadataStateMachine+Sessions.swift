@@ -10,7 +10,7 @@ struct SessionState {
     var isChanged = false
 }
 
-/// Clients' sessions (docs/decisions/0034-client-sessions.md). A session has slots, and a slot has one call at a time, so only
+/// Clients' sessions (docs/decisions/0033-client-sessions.md). A session has slots, and a slot has one call at a time, so only
 /// its last call is kept. A first attempt goes into `RecentCalls`. A retry moves the call to a `RequestRecord`, and goes on as with
 /// a request id.
 extension MetadataStateMachine {
