@@ -297,7 +297,9 @@ let package = Package(
             ]),
         tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
-        tests("Tests/GRPCAPITests", ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "SwiftProtobuf"]),
+        tests(
+            "Tests/GRPCAPITests",
+            ["Authorization", "GRPCAPI", "GRPCServer", "MetadataState", "RandomTestKit", "NIOCore", "SwiftProtobuf"]),
         tests(
             "Tests/GRPCServerTests",
             [

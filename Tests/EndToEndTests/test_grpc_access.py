@@ -301,6 +301,29 @@ def test_a_check_does_not_tell_a_stranger_what_is_missing(server, s3, bucket):
         assert denied(lambda: stranger.Commit(operations=[{"check": {"bucket": bucket, "key": key, "conditions": conditions}}]))
 
 
+@pytest.mark.parametrize("reason", ["another prefix", "a denied key", "a bucket policy", "tags", "a revision", "a deletion"])
+def test_an_allowed_put_does_not_decide_for_the_rest_of_its_transaction(store, s3, grant, bucket, reason):
+    statements = [allow("s3:PutObject", f"{bucket}/in/*" if reason == "another prefix" else f"{bucket}/*")]
+    denial = allow("s3:PutObject", f"{bucket}/last", Effect="Deny")
+    last = {"put": put(bucket, "last")}
+    if reason == "a denied key":
+        statements.append(denial)
+    elif reason == "a bucket policy":
+        s3.put_bucket_policy(Bucket=bucket, Policy=policy({**denial, "Principal": "*"}))
+    elif reason == "tags":
+        last = {"put": put(bucket, "last", tags=TAGS)}
+    elif reason == "a revision":
+        last["put"]["object"].conditions.if_revision = 0
+    elif reason == "a deletion":
+        last = {"delete": {"bucket": bucket, "key": "last"}}
+    writer = grant(*statements)
+    allowed = [{"put": put(bucket, f"in/{number}")} for number in range(3)]
+    # By then the node has the bucket's policy at hand.
+    assert len(writer.Commit(operations=allowed).results) == 3
+    assert failure(lambda: writer.Commit(operations=[*allowed, last])) == (*DENIED, 3)
+    assert failure(lambda: store.GetObject(bucket=bucket, key="last"))[1] == "NoSuchKey"
+
+
 def test_tags_are_told_to_those_who_may_read_them(store, grant, bucket):
     reader = grant(allow(["s3:GetObject", "s3:ListBucketVersions"], bucket, f"{bucket}/*"), allow("s3:GetObjectTagging", f"{bucket}/open"))
     watch = reader.Watch(buckets=[bucket])

@@ -20,7 +20,7 @@ enum CallAudit<Request: CallMessage>: Sendable {
     }
 }
 
-extension MetadataService {
+extension AuditLog {
     /// Runs a handler, and writes the call's audit lines if it has turned out to need any.
     func auditing<Response>(
         _ message: (any CallMessage)?, _ context: GRPCContext, _ handle: () async throws -> Response
@@ -28,7 +28,7 @@ extension MetadataService {
         do {
             let response = try await handle()
             context.noteVersion(in: response)
-            AuditedCall(context, .done, authority.audit)?.write(message, response)
+            AuditedCall(context, .done, self)?.write(message, response)
             return response
         } catch {
             let status = GRPCStatus(thrown: error)
@@ -39,7 +39,7 @@ extension MetadataService {
             let isUnknown =
                 Task.isCancelled && !refusals.contains(status.code) || status.code == .unknown || status.code == .internal
             let result: AuditResult = isUnknown ? .unknown(code: status.errorCode) : .failed(code: status.errorCode)
-            AuditedCall(context, result, authority.audit)?.write(message, nil)
+            AuditedCall(context, result, self)?.write(message, nil)
             throw error
         }
     }

@@ -1,4 +1,6 @@
+import Authorization
 import GRPCServer
+import MetadataState
 import RequestLog
 import SwiftProtobuf
 
@@ -29,7 +31,7 @@ extension RPCGetObjectRequest: CallMessage { var subject: Subject { .init(bucket
 extension RPCDownloadObjectRequest: CallMessage { var subject: Subject { .init(bucket: bucket, key: key, version: versionID) } }
 extension RPCDeleteObjectRequest: CallMessage { var subject: Subject { .init(bucket: bucket, key: key, version: versionID) } }
 extension RPCSetObjectTagsRequest: CallMessage { var subject: Subject { .init(bucket: bucket, key: key, version: versionID) } }
-extension RPCPutObjectRequest: CallMessage { var subject: Subject { .init(bucket: object.bucket, key: object.key) } }
+extension RPCPutObjectRequest: CallMessage { var subject: Subject { object.subject } }
 extension RPCUploadObjectRequest: CallMessage { var subject: Subject { .init(bucket: object.bucket, key: object.key) } }
 extension RPCCreateMultipartUploadRequest: CallMessage { var subject: Subject { .init(bucket: bucket, key: key) } }
 extension RPCCompleteMultipartUploadRequest: CallMessage { var subject: Subject { upload.subject } }
@@ -41,6 +43,10 @@ extension RPCRenameObjectRequest: CallMessage {
 }
 extension RPCWatchRequest: CallMessage { var subject: Subject { .init(bucket: buckets.first ?? "") } }
 extension RPCCommitRequest: CallMessage { var subject: Subject { operations.first?.subject ?? .init() } }
+
+extension RPCObjectToPut {
+    fileprivate var subject: RequestNotes.Subject { .init(bucket: bucket, key: key) }
+}
 
 extension RPCMultipartUpload {
     fileprivate var subject: RequestNotes.Subject { .init(bucket: bucket, key: key) }
@@ -62,6 +68,18 @@ extension RPCOperation {
 }
 
 extension GRPCContext {
+    /// Encodes a response, and notes its version if anybody wants the call's record.
+    func encode(_ response: some Message) throws(GRPCStatus) -> GRPCEncodedMessage {
+        if notes.hub.wants(nanoseconds: 0) { noteVersion(in: response) }
+        return try GRPCEncodedMessage(response)
+    }
+
+    /// For a response that is encoded directly.
+    func note(version: ObjectVersionID) {
+        guard notes.hub.wants(nanoseconds: 0), version != .null else { return }
+        notes.withFacts { facts -> Void in facts.subject?.version = version.text }
+    }
+
     /// Notes the version that the call has read or made.
     func noteVersion<Response>(in response: Response) {
         let version: String

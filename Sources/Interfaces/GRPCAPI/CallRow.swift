@@ -1,3 +1,4 @@
+import Authorization
 import GRPCServer
 import RequestLog
 import SwiftProtobuf
@@ -7,6 +8,21 @@ struct CallRow {
     let method: GRPCMethod
 
     fileprivate init(_ method: GRPCMethod) { self.method = method }
+
+    /// For the most frequent unary calls, which bypass SwiftProtobuf where they can.
+    init<Request: CallMessage & DirectlyDecoded>(
+        _ reply: @escaping @Sendable (Request, GRPCContext) -> GRPCReply<GRPCEncodedMessage>, audit: CallAudit<Request>,
+        to log: AuditLog
+    ) {
+        method = .encoded { bytes, context in
+            let message: Request
+            do throws(GRPCStatus) { message = try Request(direct: bytes) ?? Request(decoding: bytes) } catch {
+                return .failed(error)
+            }
+            guard context.note(message, audit) else { return reply(message, context) }
+            return .later { try await log.auditing(message, context) { try await reply(message, context).response() } }
+        }
+    }
 
     var costly: CallRow { CallRow(method.costly) }
     var endless: CallRow { CallRow(method.endless) }
@@ -25,7 +41,7 @@ extension MetadataService {
                 if context.note(message, audit) {
                     // A task goes on when the client leaves, so it learns what became of the write.
                     return .later {
-                        try await auditing(message, context) { try await reply(message, context).response() }
+                        try await authority.audit.auditing(message, context) { try await reply(message, context).response() }
                     }
                 }
                 guard context.notes.hub.wants(nanoseconds: 0) else { return reply(message, context) }
@@ -43,7 +59,7 @@ extension MetadataService {
         CallRow(
             .serverStream { [self] (message: Request, context: GRPCContext, writer: GRPCResponseWriter<Response>) in
                 context.note(message, audit)
-                try await auditing(message, context) {
+                try await authority.audit.auditing(message, context) {
                     try await whileCallerIsValid(context, writer) { try await respond(message, context, $0) }
                 }
             })
@@ -55,7 +71,7 @@ extension MetadataService {
     ) -> CallRow {
         CallRow(
             .clientStream { [self] (reader: GRPCRequestReader<Request>, context: GRPCContext) async throws -> Response in
-                try await auditing(nil, context) { try await respond(context.noting(reader, audit), context) }
+                try await authority.audit.auditing(nil, context) { try await respond(context.noting(reader, audit), context) }
             })
     }
 
@@ -66,7 +82,9 @@ extension MetadataService {
     ) -> CallRow {
         CallRow(
             .stream { [self] (reader: GRPCRequestReader<Request>, context: GRPCContext, writer: GRPCResponseWriter<Response>) in
-                try await auditing(nil, context) { try await respond(context.noting(reader, audit), context, writer) }
+                try await authority.audit.auditing(nil, context) {
+                    try await respond(context.noting(reader, audit), context, writer)
+                }
             })
     }
 }

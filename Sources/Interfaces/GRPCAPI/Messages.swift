@@ -1,6 +1,6 @@
 import Authorization
 import FoundationEssentials
-import MetadataState
+package import MetadataState
 import NIOCore
 import SharedOperations
 import SwiftProtobuf
@@ -184,7 +184,7 @@ extension RPCRenameObjectResponse {
 }
 
 extension RPCPutObjectResponse {
-    init(_ result: PutObjectResult, appliedIndex: UInt64) {
+    package init(_ result: PutObjectResult, appliedIndex: UInt64) {
         self = .with {
             $0.versionID = result.versionID.text
             $0.etag = result.etag.unquoted

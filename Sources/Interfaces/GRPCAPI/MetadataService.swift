@@ -8,6 +8,7 @@ package import Telemetry
 /// The service of Protos/rustfs/metadata/v1/metadata.proto: the same decisions and checks as S3's, over the same engine.
 package struct MetadataService<Engine: ObjectEngine>: Sendable {
     let authority: AccessAuthority<Engine>
+    let stages: Stages<Engine>
     let objects: ObjectOperations<Engine>
     let coordinator: Coordinator
     let limits: S3Limits
@@ -23,6 +24,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
     ) {
         (self.objects, self.authority, self.limits, self.failures) = (objects, authority, limits, failures)
         self.coordinator = coordinator
+        stages = Stages(engine: objects.access.engine, authority: authority)
     }
 
     package static var name: String { "rustfs.metadata.v1.Metadata" }
@@ -46,9 +48,9 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
             "GetBucket": unary(getBucket, audit: .never).costly,
             "ListBuckets": unary(listBuckets, audit: .never).reserving(Self.pageByteCount).costly,
             "SetBucketVersioning": unary(setBucketVersioning, audit: .always).costly,
-            "PutObject": unary(putObject, audit: .never),
+            "PutObject": CallRow(putObject, audit: .never, to: authority.audit),
             "UploadObject": clientStream(uploadObject, audit: .never),
-            "GetObject": unary(getObject, audit: .never).reserving(VersionBody.inlineByteCountMax),
+            "GetObject": CallRow(getObject, audit: .never, to: authority.audit).reserving(VersionBody.inlineByteCountMax),
             "DownloadObject": serverStream(downloadObject, audit: .never),
             "DeleteObject": unary(deleteObject, audit: .never),
             "RenameObject": unary(renameObject, audit: .never).costly,
@@ -63,7 +65,7 @@ package struct MetadataService<Engine: ObjectEngine>: Sendable {
             "ListParts": unary(listParts, audit: .never).reserving(Self.pageByteCount).costly,
             "ListMultipartUploads": unary(listMultipartUploads, audit: .never).reserving(Self.pageByteCount).costly,
             // The field is `operations.get`. Results are copied only while the response is made, so they count once.
-            "Commit": unary(commit, audit: .when { $0.deletesSeveralOrChangesTags }).reserving(
+            "Commit": CallRow(commit, audit: .when { $0.deletesSeveralOrChangesTags }, to: authority.audit).reserving(
                 ReadResult.byteCountMax, ifField: [1, 6]),
             "Watch": serverStream(watch, audit: .never).endless,
             "ListReleasedBodies": unary(listReleasedBodies, audit: .never).reserving(Self.pageByteCount).costly,

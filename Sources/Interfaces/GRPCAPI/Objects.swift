@@ -1,82 +1,103 @@
-import Authorization
+package import Authorization
 import Encryption
 import Engines
 import FoundationEssentials
 import GRPCServer
 import HTTP1Server
-import MetadataState
-import NIOCore
+package import MetadataState
+package import NIOCore
 import SharedOperations
 import SwiftProtobuf
 
 extension MetadataService {
-    func putObject(_ message: RPCPutObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCPutObjectResponse> {
-        once(
-            message, context,
-            replay: { replies throws(S3Error) in RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex) },
-            call: UnaryCall(
-                byteCount: UInt64(message.data.count),
-                request: { caller throws(S3Error) in
-                    var request = try ClientRequest(putting: message.object, by: caller)
-                    request.ask(write: try writeLevel(message.consistency), by: caller)
-                    return request
-                },
-                later: { request throws(S3Error) in
-                    let content = try await contents(of: [message], on: context.peer.eventLoop)[0]
-                    let put = try await put(content, as: message.object, request)
-                    let result = try await engine.write(put, consistency: request.write, for: request)
-                    return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
-                },
-                atHand: { request throws(S3Error) in
-                    guard message.data.count < byteCountMaxAtOnce, !engine.readsThrough(request.bucket) else { return .later }
-                    let (content, description) = (try PutContent(message), try description(of: message.object, request))
-                    var cipher: ObjectCipher?
-                    if let wanted = content.encryption(under: description) {
-                        guard let made = try objects.newCipherAtHand(wanted) else { return .later }
-                        cipher = made
-                    }
-                    let put = description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
-                    return .promised { complete in
-                        engine.write(put, consistency: request.write) { result in
-                            if case .success(let written) = result, written.isEventual { request.noteEventualWrite() }
-                            complete(
-                                result.map { RPCPutObjectResponse($0, appliedIndex: appliedIndex) }
-                                    .mapError { S3Error($0, for: request) })
-                        }
-                    }
-                }))
+    // MARK: PutObject
+
+    func putObject(_ message: RPCPutObjectRequest, _ context: GRPCContext) -> GRPCReply<GRPCEncodedMessage> {
+        let id: RequestID?
+        do throws(S3Error) { id = try RequestID(context) } catch { return .failed(GRPCStatus(error)) }
+        guard (id?.number ?? 0) > 0 else { return GRPCExchange(.put(message, id), context, of: self).begin() }
+        return once(message, context, replay: replayPut, call: call(to: message, context)).map(context.encode)
     }
 
-    func getObject(_ message: RPCGetObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCGetObjectResponse> {
-        answer(
-            context,
-            UnaryCall(
-                request: { caller throws(S3Error) in
-                    try ClientRequest(
-                        .getObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID,
-                        read: try readOptions(message.read)
-                    ).asOf(message.hasAsOf ? message.asOf : nil)
-                },
-                later: { request throws(S3Error) in
-                    try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> RPCGetObjectResponse in
-                        try await read(request, withoutBody: message.withoutBody)
-                    }
-                },
-                atHand: { request throws(S3Error) in
-                    if request.moment != nil { return .later }
-                    let target = try GetObject(request)
-                    let mustWait = try request.answering { () throws(EngineError) in
-                        try engine.mustWait(toRead: request.read)
-                    }
-                    if mustWait { return .afterWaiting }
-                    let found = try request.answering { () throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer?)? in
-                        if message.withoutBody { return try engine.headAtHand(target).map { ($0, nil) } }
-                        return try engine.objectAtHand(target).map { ($0.info, $0.bytes) }
-                    }
-                    guard let (info, bytes) = found, bytes == nil || !info.isEncrypted else { return .later }
-                    try access.check(info, for: request)
-                    return .now(try RPCGetObjectResponse(try shown(info, to: request), bytes, request))
-                }))
+    func request(to message: RPCPutObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
+        var request = try ClientRequest(putting: message.object, by: caller)
+        request.ask(write: try writeLevel(message.consistency), by: caller)
+        return request
+    }
+
+    /// Nil: its body is large, or it has to wait for a key or for another server.
+    func putAtHand(_ message: RPCPutObjectRequest, _ request: ClientRequest) throws(S3Error) -> PutObject? {
+        guard message.data.count < byteCountMaxAtOnce, !engine.readsThrough(request.bucket) else { return nil }
+        let (content, description) = (try PutContent(message), try description(of: message.object, request))
+        var cipher: ObjectCipher?
+        if let wanted = content.encryption(under: description) {
+            guard let made = try objects.newCipherAtHand(wanted) else { return nil }
+            cipher = made
+        }
+        return description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
+    }
+
+    /// The same put in a task.
+    func call(to message: RPCPutObjectRequest, _ context: GRPCContext) -> UnaryCall<RPCPutObjectResponse> {
+        UnaryCall(
+            byteCount: UInt64(message.data.count), request: { caller throws(S3Error) in try request(to: message, by: caller) },
+            later: { request throws(S3Error) in
+                let content = try await contents(of: [message], on: context.peer.eventLoop)[0]
+                let put = try await put(content, as: message.object, request)
+                let result = try await engine.write(put, consistency: request.write, for: request)
+                return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
+            }, replay: replayPut)
+    }
+
+    private func replayPut(_ replies: [MetadataReply]) throws(S3Error) -> RPCPutObjectResponse {
+        RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex)
+    }
+
+    // MARK: GetObject
+
+    func getObject(_ message: RPCGetObjectRequest, _ context: GRPCContext) -> GRPCReply<GRPCEncodedMessage> {
+        GRPCExchange(.get(message), context, of: self).begin()
+    }
+
+    func request(to message: RPCGetObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
+        let request = ClientRequest(
+            .getObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID,
+            read: try readOptions(message.read))
+        return message.hasAsOf ? try request.asOf(message.asOf) : request
+    }
+
+    func mustWait(for request: ClientRequest) throws(S3Error) -> Bool {
+        try request.answering { () throws(EngineError) in try engine.mustWait(toRead: request.read) }
+    }
+
+    /// The version as the caller may see it, with its plaintext. Nil: it needs the disk, a key service or a body of parts.
+    func objectAtHand(
+        _ target: GetObject, withoutBody: Bool, _ request: ClientRequest
+    ) throws(S3Error) -> (info: ObjectInfo, bytes: ByteBuffer?)? {
+        let found = try request.answering { () throws(EngineError) -> (info: ObjectInfo, bytes: ByteBuffer?)? in
+            if withoutBody { return try engine.headAtHand(target).map { ($0, nil) } }
+            return try engine.objectAtHand(target).map { ($0.info, $0.bytes) }
+        }
+        guard var (info, bytes) = found, bytes == nil || !info.isExternal || info.parts.isEmpty else { return nil }
+        try access.check(info, for: request)
+        if !info.attributes.tags.isEmpty { info = try shown(info, to: request) }
+        if let sealed = bytes, let encryption = info.protection?.encryption {
+            // Decrypting many bytes is a costly step, which takes a turn.
+            guard sealed.readableBytes < byteCountMaxAtOnce, !info.isExternal,
+                let cipher = try objects.cipherAtHand(for: encryption, customerKey: nil)
+            else { return nil }
+            bytes = try request.answering { [info] () throws(EngineError) in try cipher.open(sealed, of: info) }
+        }
+        return (info, bytes)
+    }
+
+    /// The same get in a task.
+    func call(to message: RPCGetObjectRequest) -> UnaryCall<RPCGetObjectResponse> {
+        UnaryCall(request: { caller throws(S3Error) in try request(to: message, by: caller) }) { request throws(S3Error) in
+            try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> RPCGetObjectResponse in
+                try await read(request, withoutBody: message.withoutBody)
+            }
+        }
     }
 
     private func read(_ request: ClientRequest, withoutBody: Bool) async throws(S3Error) -> RPCGetObjectResponse {
@@ -129,6 +150,8 @@ extension MetadataService {
         object.attributes.tags = []
         return object
     }
+
+    // MARK: Other writes
 
     func deleteObject(_ message: RPCDeleteObjectRequest, _ context: GRPCContext) -> GRPCReply<RPCDeleteObjectResponse> {
         once(
@@ -216,7 +239,7 @@ extension MetadataService {
 
 extension RPCGetObjectResponse {
     /// - Parameter bytes: the body, or what describes one that is elsewhere.
-    init(_ info: ObjectInfo, _ bytes: ByteBuffer?, _ request: ClientRequest) throws(S3Error) {
+    package init(_ info: ObjectInfo, _ bytes: ByteBuffer?, _ request: ClientRequest) throws(S3Error) {
         self.init()
         object = RPCObject(info, request)
         guard let bytes else { return }

@@ -43,30 +43,6 @@ extension MetadataService {
         }
     }
 
-    /// As the other, for a unary call. A first attempt takes the same path as a call without an id.
-    func once<Response>(
-        _ message: some Message, _ context: GRPCContext,
-        replay: @escaping @Sendable ([MetadataReply]) throws(S3Error) -> Response, call: UnaryCall<Response>
-    ) -> GRPCReply<Response> {
-        do throws(S3Error) {
-            guard let id = try RequestID(context) else { return answer(context, call) }
-            if id.number == 0, var caller = try? caller(context) {
-                let attempt = try id.attempt(at: message, by: caller)
-                var call = call
-                caller.attempt = attempt
-                call.recover = { error throws(S3Error) in try replay(try await recordedReplies(to: attempt, after: error)) }
-                return answer(caller, call)
-            }
-        } catch { return .failed(GRPCStatus(error)) }
-        return .later { [self] in
-            do throws(S3Error) {
-                return try await once(message, context, byteCount: call.byteCount, replay: replay) { caller throws(S3Error) in
-                    try await permitted(try call.request(caller), call.later)
-                }
-            } catch { throw GRPCStatus(error) }
-        }
-    }
-
     /// - Returns: the replies to an earlier attempt. Nil: none has succeeded, and none will.
     private func fence(before attempt: RequestAttempt, by caller: Caller) async throws(S3Error) -> [MetadataReply]? {
         var lackOfRoom: S3Error?
@@ -84,7 +60,7 @@ extension MetadataService {
 
     /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.
     /// - Throws: the error, unless the request is a duplicate.
-    private func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
+    func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
         guard !error.isOutcomeUnknown, !error.isUnknownCredential, let replies = try await recordedReplies(to: attempt) else {
             throw error
         }
@@ -106,7 +82,7 @@ extension MetadataService {
     }
 }
 
-private struct RequestID {
+struct RequestID {
     private static var byteCountMax: Int { 128 }
 
     let text: String

@@ -9,7 +9,7 @@ import SharedOperations
 import SwiftProtobuf
 
 extension MetadataService {
-    func commit(_ message: RPCCommitRequest, _ context: GRPCContext) -> GRPCReply<RPCCommitResponse> {
+    func commit(_ message: RPCCommitRequest, _ context: GRPCContext) -> GRPCReply<GRPCEncodedMessage> {
         .later { [self] in
             guard message.operations.count > 16 else { return try await answer(to: message, context) }
             let identity = try? caller(context).identity
@@ -18,7 +18,7 @@ extension MetadataService {
         }
     }
 
-    private func answer(to message: RPCCommitRequest, _ context: GRPCContext) async throws -> RPCCommitResponse {
+    private func answer(to message: RPCCommitRequest, _ context: GRPCContext) async throws -> GRPCEncodedMessage {
         // Of the operation that is looked at.
         var place: Int?
         do throws(S3Error) {
@@ -48,19 +48,20 @@ extension MetadataService {
         }
         var steps: [Step] = []
         steps.reserveCapacity(message.operations.count)
+        var rights = SharedRights()
         for (index, operation) in message.operations.enumerated() {
             place = index
             guard let operation = operation.operation else {
                 throw .invalid("the operation is empty, or unknown to this release")
             }
             var request = try operation.request(by: caller)
-            if let right = access.rightAtHand(of: request) {
+            if let right = rights.right(of: request, by: access) {
                 request.admit(right)
             } else {
                 if Task.isCancelled { throw .clientLeft }
                 request = try await access.admitted(request)
             }
-            steps.append(Step(operation, request))
+            steps.append(Step(operation, consume request))
         }
         place = nil
         let puts = steps.compactMap { if case .put(let put) = $0.operation { put } else { nil } }
@@ -93,7 +94,8 @@ extension MetadataService {
         for (index, step) in steps.enumerated() {
             place = index
             if step.request.isCostlyToDecide { await peer.makeWay() }
-            let looking = try await looking(for: step)
+            var looking = step
+            if case .setAttributes = step.operation { looking = try await reading(for: step) }
             if looking.request.right?.dependsOnObject == true, step.namesObject {
                 for earlier in steps[collectedCount..<index] where earlier.changesObject { written.insert(earlier.name) }
                 collectedCount = index
@@ -139,18 +141,16 @@ extension MetadataService {
 
     private func response(
         to message: RPCCommitRequest, _ made: Committed, _ context: GRPCContext
-    ) async throws(S3Error) -> RPCCommitResponse {
-        var (response, replies) = (RPCCommitResponse(), made.replies[...])
-        response.appliedIndex = appliedIndex
-        response.results.reserveCapacity(message.operations.count)
+    ) async throws(S3Error) -> GRPCEncodedMessage {
+        var response = EncodedCommitResponse(resultCount: message.operations.count, appliedIndex: appliedIndex)
+        var replies = made.replies[...]
         for (index, operation) in message.operations.enumerated() {
             var result = RPCCommitResponse.Result()
-            defer { response.results.append(result) }
-            if case .check? = operation.operation { continue }
-            if case .checkEmpty? = operation.operation { continue }
-            switch (operation.operation, replies.popFirst()) {
+            switch (operation.operation, operation.isCheck ? nil : replies.popFirst()) {
+            case (.check?, _), (.checkEmpty?, _): break
             case (.put?, .put(let put)?):
-                (result.put, result.revision) = (RPCPutObjectResponse(put, appliedIndex: response.appliedIndex), put.revision)
+                response.append(put)
+                continue
             case (.setTags?, .put(let put)?): result.revision = put.revision
             case (.setAttributes?, .put(let put)?): (result.revision, result.versionID) = (put.revision, put.versionID.text)
             case (.delete?, .deleted(let deleted)?):
@@ -165,8 +165,9 @@ extension MetadataService {
                 result.revision = result.get.object.revision
             default: throw .reusedRequestID
             }
+            try response.append(result)
         }
-        return response
+        return response.message
     }
 
     private func object(_ read: ReadResult, _ request: ClientRequest) async throws(S3Error) -> RPCGetObjectResponse {
@@ -218,8 +219,7 @@ extension MetadataService {
     }
 
     /// The step with the request by which it looks at its object. New attributes keep the bytes, as a copy does: that is reading.
-    private func looking(for step: Step) async throws(S3Error) -> Step {
-        guard case .setAttributes = step.operation else { return step }
+    private func reading(for step: Step) async throws(S3Error) -> Step {
         var request = step.request
         (request.operation, request.right) = (.headObject, nil)
         return Step(step.operation, try await permitted(request) { $0 })
@@ -246,9 +246,9 @@ extension MetadataService {
     }
 
     private func change(_ step: Step, _ contents: inout ArraySlice<PutContent>) async throws(S3Error) -> MetadataChange {
-        let request = step.request
+        var request: ClientRequest { step.request }
         switch step.operation {
-        case .put(let message): return .putObject(try await put(contents.removeFirst(), as: message.object, request))
+        case .put(let message): return .putObject(try await put(contents.removeFirst(), as: message.object, step.request))
         case .delete: return .deleteObject(try DeleteObject(request, conditions: request.writeConditions))
         case .setTags(let message): return .setObjectTagging(try tagging(message, request))
         case .setAttributes(let message): return try update(message, request)
@@ -283,7 +283,7 @@ private final class Step: Sendable {
     let operation: Operation
     let request: ClientRequest
 
-    init(_ operation: Operation, _ request: ClientRequest) {
+    init(_ operation: Operation, _ request: consuming ClientRequest) {
         self.operation = operation
         self.request = request
     }
@@ -296,6 +296,16 @@ private final class Step: Sendable {
         switch operation {
         case .check, .checkEmpty, .get: false
         case .put, .delete, .setTags, .setAttributes: true
+        }
+    }
+}
+
+extension RPCOperation {
+    /// The engine's replies leave it out.
+    fileprivate var isCheck: Bool {
+        switch operation {
+        case .check?, .checkEmpty?: true
+        case .put?, .delete?, .setTags?, .setAttributes?, .get?, nil: false
         }
     }
 }

@@ -4,13 +4,17 @@ package import NIOHPACK
 package import RequestLog
 
 /// What a handler may know of its call besides the message.
-package struct GRPCContext: Sendable {
+package final class GRPCContext: Sendable {
     /// All that the client sent, `:path` and `user-agent` too. Names are in lower case.
     package let headers: HPACKHeaders
     /// When the client stops waiting. The server answers then by itself, and cancels the handler's task.
     package let deadline: NIODeadline?
     package let peer: GRPCPeer
     package let notes: RequestNotes
+
+    init(headers: HPACKHeaders, deadline: NIODeadline?, peer: GRPCPeer, notes: RequestNotes) {
+        (self.headers, self.deadline, self.peer, self.notes) = (headers, deadline, peer, notes)
+    }
 }
 
 /// The other end of a connection.

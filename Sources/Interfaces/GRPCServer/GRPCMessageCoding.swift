@@ -3,7 +3,7 @@ package import SwiftProtobuf
 
 /// A message on its way out, behind its prefix.
 package struct GRPCEncodedMessage: Sendable {
-    let bytes: ByteBuffer
+    package let bytes: ByteBuffer
 
     package init(_ message: some Message) throws(GRPCStatus) {
         do {
@@ -16,11 +16,16 @@ package struct GRPCEncodedMessage: Sendable {
 
     /// - Parameter bytes: a message that is encoded already.
     package init(encoded bytes: ByteBuffer) {
-        var prefixed = ByteBuffer()
-        prefixed.reserveCapacity(GRPCMessageDecoder.prefixByteCount + bytes.readableBytes)
-        prefixed.writeMultipleIntegers(UInt8(0), UInt32(bytes.readableBytes))
-        prefixed.writeImmutableBuffer(bytes)
-        self.bytes = prefixed
+        self.init(byteCountMax: bytes.readableBytes) { $0.writeImmutableBuffer(bytes) }
+    }
+
+    /// The message that `write` appends to a buffer with room for so many bytes.
+    package init(byteCountMax: Int, write: (inout ByteBuffer) -> Void) {
+        var prefixed = ByteBufferAllocator().buffer(capacity: GRPCMessageDecoder.prefixByteCount + byteCountMax)
+        prefixed.writeMultipleIntegers(UInt8(0), UInt32(0))
+        write(&prefixed)
+        prefixed.setInteger(UInt32(prefixed.readableBytes - GRPCMessageDecoder.prefixByteCount), at: 1)
+        bytes = prefixed
     }
 }
 

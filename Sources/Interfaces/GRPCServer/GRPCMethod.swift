@@ -1,5 +1,5 @@
 import HTTP1Server
-import NIOCore
+package import NIOCore
 package import RequestLog
 package import SwiftProtobuf
 
@@ -125,6 +125,13 @@ package struct GRPCMethod: Sendable {
                     return .failed(error)
                 }
             })
+    }
+
+    /// As `unary`, for a handler that decodes the message and encodes the response itself.
+    package static func encoded(
+        _ reply: @escaping @Sendable (ByteBuffer, GRPCContext) -> GRPCReply<GRPCEncodedMessage>
+    ) -> GRPCMethod {
+        GRPCMethod(handler: .unary(reply))
     }
 
     /// One message, many responses. The call ends well when `respond` returns. What it throws is as of `GRPCReply.later`.

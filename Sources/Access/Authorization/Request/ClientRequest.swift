@@ -74,6 +74,21 @@ package struct ClientRequest: Sendable {
         self.nowMilliseconds = nowMilliseconds
     }
 
+    /// For two requests of one call: whether a decision sees the same in both, but for the key. A new field belongs in here.
+    func differsOnlyInKey(from other: borrowing ClientRequest) -> Bool {
+        guard operation == other.operation, bucket == other.bucket, identity == other.identity, isWeak == other.isWeak,
+            moment == other.moment, versionText == other.versionText, uploadText == other.uploadText,
+            expectedOwner == other.expectedOwner, ifMatch == other.ifMatch, ifNoneMatch == other.ifNoneMatch,
+            (lease == 0) == (other.lease == 0), (ifRevision == nil) == (other.ifRevision == nil),
+            hasOtherPreconditions == other.hasOtherPreconditions, grantsToOthers == other.grantsToOthers,
+            mentionsProtection == other.mentionsProtection, knowsProtection == other.knowsProtection,
+            enablesLock == other.enablesLock, bypassesGovernance == other.bypassesGovernance,
+            replacesTags == other.replacesTags,
+            objectTags == other.objectTags, bucketTags == other.bucketTags, removedTagKeys == other.removedTagKeys
+        else { return false }
+        return options == other.options
+    }
+
     /// False: the caller is a root user, and the bucket has no documents.
     package var isDecidedByPolicies: Bool { right?.documents != nil || identity.recorded != nil }
 

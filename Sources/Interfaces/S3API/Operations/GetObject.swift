@@ -13,31 +13,24 @@ import Synchronization
 extension S3Operations {
     typealias Plaintext = PlaintextReader<Engine.BodyReader>
 
-    /// GetObject: the bytes of a version, whole or a range of them.
-    func getObject(_ request: S3Request) throws(S3Error) -> S3Answer {
-        try waiting(request, for: try ObjectRead(request), getObject)
-    }
-
-    /// HeadObject: the headers that GetObject would send.
-    func headObject(_ request: S3Request) throws(S3Error) -> S3Answer {
-        try waiting(request, for: try ObjectRead(request), headObject)
-    }
-
-    /// Answers when the state is here that the request asks for.
-    private func waiting(
-        _ request: S3Request, for read: ObjectRead,
-        _ answer: @escaping @Sendable (S3Request, ObjectRead, ReadOptions) throws(S3Error) -> S3Answer
-    ) throws(S3Error) -> S3Answer {
+    /// GetObject and HeadObject, which answer when the state is here that the request asks for.
+    func readObject(_ request: S3Request) throws(S3Error) -> S3Answer {
+        let read = try ObjectRead(request)
         if case .some = request.facts.moment, case nil = request.facts.versionText {
             return .later { [self] () async throws(S3Error) in
                 try await perform(request.with(try await objects.lookingBack(request.facts)))
             }
         }
         let mustWait = try request.answering { () throws(EngineError) in try engine.mustWait(toRead: request.read) }
-        if mustWait { return .afterWaiting { request, options throws(S3Error) in try answer(request, read, options) } }
-        return try answer(request, read, request.read)
+        return mustWait ? .afterWaiting(read) : try readObject(request, read, request.read)
     }
 
+    /// - Parameter options: of a read that no longer has to wait.
+    func readObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
+        request.operation == .headObject ? try headObject(request, read, options) : try getObject(request, read, options)
+    }
+
+    /// The bytes of a version, whole or a range of them.
     private func getObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
         let (target, key) = (read.target(options), try readingKey(request))
         if var (info, bytes) = try request.answering({ () throws(EngineError) in try engine.objectAtHand(target) }) {
@@ -81,6 +74,7 @@ extension S3Operations {
         }
     }
 
+    /// The headers that GetObject would send.
     private func headObject(_ request: S3Request, _ read: ObjectRead, _ options: ReadOptions) throws(S3Error) -> S3Answer {
         let (target, key) = (read.target(options), try readingKey(request))
         let atHand = try request.answering { () throws(EngineError) in try engine.headAtHand(target) }

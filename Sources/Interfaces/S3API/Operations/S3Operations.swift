@@ -45,8 +45,7 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
     package func answer(_ request: S3Request) throws(S3Error) -> S3Answer {
         let produce: @Sendable (S3Request) async throws(S3Error) -> HTTPResponse
         switch request.operation {
-        case .getObject: return try getObject(request)
-        case .headObject: return try headObject(request)
+        case .getObject, .headObject: return try readObject(request)
         case .putObject: return try putObject(request)
         case .listBuckets: produce = listBuckets
         case .createBucket: produce = createBucket
@@ -131,11 +130,11 @@ package final class S3Operations<Engine: ObjectEngine>: Sendable {
         case .now(let response): return response
         case .put(let put):
             return response(try await engine.write(put, consistency: request.facts.write, for: request.facts), to: put, request)
-        case .afterWaiting(let answer):
-            let read = try await request.answering { () async throws(EngineError) in
+        case .afterWaiting(let read):
+            let options = try await request.answering { () async throws(EngineError) in
                 try await engine.awaitRead(request.read)
             }
-            return try await response(try answer(request, read), to: request)
+            return try await response(try readObject(request, read, options), to: request)
         case .later(let produce): return try await produce()
         }
     }
@@ -147,8 +146,8 @@ package enum S3Answer: Sendable {
     case now(HTTPResponse)
     /// The response is what `S3Operations.response(_:to:_:)` makes of this write. Its body is inline.
     case put(PutObject)
-    /// The state that the request asks for is not known to be here. When it is, the closure answers the request, by options that say so.
-    case afterWaiting(@Sendable (S3Request, ReadOptions) throws(S3Error) -> S3Answer)
+    /// The state that the request asks for is not known to be here. When it is, `S3Operations.readObject` continues.
+    case afterWaiting(ObjectRead)
     /// A task makes the response.
     case later(@Sendable () async throws(S3Error) -> HTTPResponse)
 }

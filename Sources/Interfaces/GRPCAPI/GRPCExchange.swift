@@ -1,0 +1,224 @@
+import Authorization
+import Engines
+import GRPCServer
+import MetadataState
+import NIOCore
+import RequestLog
+import SharedOperations
+import SwiftProtobuf
+
+/// One unary call, from its decoded message to its response. `Stages` leads it from step to step.
+///
+/// `@unchecked Sendable`: a call takes one step at a time, and each hands over to the next through a task or the event loop.
+final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable {
+    enum Call {
+        /// These two need no task while the object is small and at hand. The put is a first attempt.
+        case put(RPCPutObjectRequest, RequestID?)
+        case get(RPCGetObjectRequest)
+        /// See `UnaryCall`.
+        case other(byteCount: UInt64, @Sendable (Caller) throws(S3Error) -> ClientRequest)
+    }
+
+    enum Reply {
+        case response(GRPCEncodedMessage)
+        indirect case refusal(S3Error)
+        case wait(RequestWait)
+        /// A task performs the call, or finds out whether a write that has failed is a duplicate.
+        indirect case task(after: S3Error?)
+    }
+
+    private let call: Call
+    private let context: GRPCContext
+    private let service: MetadataService<Engine>
+    var progress = RequestProgress()
+    /// Nil until the call is authenticated.
+    private var request: ClientRequest?
+
+    init(_ call: consuming Call, _ context: GRPCContext, of service: MetadataService<Engine>) {
+        self.call = call
+        self.context = context
+        self.service = service
+    }
+
+    var eventLoop: any EventLoop { context.peer.eventLoop }
+
+    /// Reading the property instead would copy some twenty references.
+    private func withRequest<Value, Failure>(_ body: (inout ClientRequest) throws(Failure) -> Value) throws(Failure) -> Value {
+        guard let value = try request?.lend(to: body) else { preconditionFailure("a call is authenticated first") }
+        return value
+    }
+
+    // MARK: Authenticate, reserve and admit
+
+    func authenticate() throws(S3Error) {
+        let caller = try service.caller(context)
+        switch call {
+        case .put(let message, let id):
+            request = try service.request(to: message, by: try service.attempting(message, with: id, by: caller))
+        case .get(let message): request = try service.request(to: message, by: caller)
+        case .other(_, let describe): request = try describe(caller)
+        }
+    }
+
+    /// The server has reserved the call's memory already, because decoding the message needs some.
+    func reserve() -> Bool { true }
+
+    func awaitMemory(then resume: @escaping @Sendable (Bool) -> Void) { resume(true) }
+
+    var load: RequestLoad {
+        let byteCount: UInt64 =
+            switch call {
+            case .put(let message, _): UInt64(message.data.count)
+            case .get: 0
+            case .other(let byteCount, _): byteCount
+            }
+        return withRequest { RequestLoad($0, byteCount: byteCount) }
+    }
+
+    // MARK: Authorize
+
+    func authorize() -> Bool {
+        withRequest { request in
+            guard let right = service.access.rightAtHand(of: request) else { return false }
+            request.admit(right)
+            return true
+        }
+    }
+
+    // MARK: Perform
+
+    func perform() -> Reply {
+        do throws(S3Error) {
+            return try withRequest { request throws(S3Error) in
+                switch call {
+                case .put(let message, _):
+                    guard let put = try service.putAtHand(message, request) else { return performInTask() }
+                    return .wait(.write(put, request.write))
+                case .get(let message):
+                    if request.moment != nil { return performInTask() }
+                    let target = try GetObject(request)
+                    if try service.mustWait(for: request) { return .wait(.read(request.read)) }
+                    let found = try service.objectAtHand(target, withoutBody: message.withoutBody, request)
+                    guard let (info, bytes) = found else { return performInTask() }
+                    context.note(version: info.versionID)
+                    return .response(GRPCEncodedMessage(info, bytes, bucket: request.bucket, key: request.key))
+                case .other: return performInTask()
+                }
+            }
+        } catch { return fail(error) }
+    }
+
+    func perform(after wait: Result<ReadOptions, EngineError>) -> Reply {
+        switch wait {
+        case .success(let options):
+            withRequest { $0.read = options }
+            return perform()
+        case .failure(let error): return refuse(withRequest { S3Error(error, for: $0) })
+        }
+    }
+
+    func performInTask() -> Reply { .task(after: nil) }
+
+    // MARK: Answer
+
+    func answer(_ put: PutObject, _ result: Result<PutObjectResult, EngineError>) -> Reply {
+        switch result {
+        case .success(let written):
+            if written.isEventual { withRequest { $0.noteEventualWrite() } }
+            context.note(version: written.versionID)
+            return .response(GRPCEncodedMessage(written, appliedIndex: service.appliedIndex))
+        case .failure(let error): return fail(withRequest { S3Error(error, for: $0) })
+        }
+    }
+
+    func refuse(_ error: S3Error) -> Reply { .refusal(error) }
+
+    /// For an error of the operation.
+    private func fail(_ error: S3Error) -> Reply {
+        withRequest { request in
+            if error == .accessChanged {
+                request.right = nil
+                return performInTask()
+            }
+            let error = service.access.disclosing(error, to: request)
+            return request.attempt == nil ? .refusal(error) : .task(after: error)
+        }
+    }
+
+    // MARK: Between two steps
+
+    func suspend(for wait: RequestWait) -> Reply { .wait(wait) }
+
+    func changeTiming(_ change: (inout RequestTiming) -> Void) { context.notes.withFacts { change(&$0.timing) } }
+}
+
+// MARK: - Replies to the server
+
+extension GRPCExchange {
+    /// Takes a put or a get through the stages.
+    func begin() -> GRPCReply<GRPCEncodedMessage> { deliver(service.stages.begin(self)) }
+
+    private func deliver(_ reply: Reply) -> GRPCReply<GRPCEncodedMessage> {
+        switch reply {
+        case .response(let message):
+            progress.leaveGate(isTimed: true)
+            return .now(message)
+        case .refusal(let error):
+            progress.leaveGate(isTimed: false)
+            return .failed(GRPCStatus(error))
+        case .wait(let wait):
+            return .promised { [self] promise in
+                service.stages.wait(for: wait, of: self) { outcome in
+                    promise.complete { self.deliver(self.service.stages.resume(self, after: outcome)) }
+                }
+            }
+        case .task(let failure):
+            return .later { [self] in
+                switch call {
+                case .put(let message, _):
+                    try context.encode(try await finish(service.call(to: message, context), after: failure))
+                case .get(let message): try context.encode(try await finish(service.call(to: message), after: failure))
+                case .other: preconditionFailure("the call has begun in a task")
+                }
+            }
+        }
+    }
+
+    /// Takes any other call through the stages, in its task.
+    func response<Response>(to call: UnaryCall<Response>) async throws(GRPCStatus) -> Response {
+        var reply = service.stages.begin(self)
+        while case .wait(let wait) = reply {
+            let outcome = await withCheckedContinuation { caller in
+                service.stages.wait(for: wait, of: self) { caller.resume(returning: $0) }
+            }
+            reply = service.stages.resume(self, after: outcome)
+        }
+        if case .refusal(let error) = reply { throw GRPCStatus(error) }
+        // An audited call goes on when its client leaves, so that its line can say what became of it.
+        if Task.isCancelled, !context.notes.withFacts({ $0.isAudited }) { throw .cancelled }
+        return try await finish(call, after: nil)
+    }
+
+    /// The last stages in a task. A write that fails may be a duplicate, whose original has the response.
+    private func finish<Response>(_ call: UnaryCall<Response>, after failure: S3Error?) async throws(GRPCStatus) -> Response {
+        let request = withRequest { $0 }
+        do throws(S3Error) {
+            if let failure { throw failure }
+            let response = try await service.permitted(request, call.later)
+            progress.leaveGate(isTimed: true)
+            return response
+        } catch {
+            defer { progress.leaveGate(isTimed: false) }
+            guard let replay = call.replay, let attempt = request.attempt else { throw GRPCStatus(error) }
+            do throws(S3Error) { return try replay(try await service.recordedReplies(to: attempt, after: error)) } catch {
+                throw GRPCStatus(error)
+            }
+        }
+    }
+}
+
+extension ClientRequest {
+    fileprivate mutating func lend<Value, Failure>(to body: (inout Self) throws(Failure) -> Value) throws(Failure) -> Value {
+        try body(&self)
+    }
+}
