@@ -10,12 +10,12 @@ struct AlikeKeysTests {
     @Test(
         "Resources that cover all of a bucket or none of it decide alike",
         arguments: [
-            "*", "arn:aws:s3:::*", "arn:aws:s3:::lo*", "arn:aws:s3:::logs/*", "arn:aws:s3:::logs", "arn:aws:s3:::logs/",
+            "*", "arn:aws:s3:::*", "arn:aws:s3:::lo*", "arn:aws:s3:::logs/*", "arn:aws:s3:::logs", "arn:aws:s3:::l*/*",
             "arn:aws:s3:::logs2/a*", "arn:aws:s3:::other/?",
         ], ["Resource", "NotResource"])
     func alike(resource: String, element: String) throws {
         let policies = Policies(identity: [try policy(resource, element: element)])
-        #expect(policies.decideAlike(.putObject, onAllObjectsIn: "logs"))
+        #expect(policies.treatAlike(resourcesBeginningWith: "arn:aws:s3:::logs/", for: .putObject))
         let verdicts = ["a", "a/b", "logs", "*", "/"].map { key in
             policies.decide(Fixtures.request(Fixtures.alice, .putObject, key: key)) { _ in nil }.isAllowed
         }
@@ -34,7 +34,7 @@ struct AlikeKeysTests {
             Policies(identity: [all, picky]), Policies(identity: [all], boundary: picky),
             Policies(identity: [all], session: [picky]), Policies(identity: [all], resource: picky),
         ]
-        for policies in places { #expect(!policies.decideAlike(.putObject, onAllObjectsIn: "logs")) }
-        #expect(Policies(identity: [picky]).decideAlike(.getObject, onAllObjectsIn: "logs"))
+        for policies in places { #expect(!policies.treatAlike(resourcesBeginningWith: "arn:aws:s3:::logs/", for: .putObject)) }
+        #expect(Policies(identity: [picky]).treatAlike(resourcesBeginningWith: "arn:aws:s3:::logs/", for: .getObject))
     }
 }

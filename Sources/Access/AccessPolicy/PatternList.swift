@@ -115,23 +115,6 @@ extension PatternList {
         return isUnknown && unknown || Self.contains(text, resolved.span, inquiry.takes)
     }
 
-    /// True only if each pattern matches either all texts that go on after the prefix, or none of them.
-    func matchesAllOrNone(after prefix: String) -> Bool {
-        guard variables.isEmpty else { return false }
-        let prefix = prefix.utf8Span.span
-        var next = 0
-        while next < symbols.count {
-            var (index, head) = (next + 1, 0)
-            next = index + Int(symbols[next])
-            while index < next, head < prefix.count, symbols[index] == UInt16(prefix[head]) {
-                (index, head) = (index + 1, head + 1)
-            }
-            let matchesNone = index == next || symbols[index] <= 0xFF && head < prefix.count
-            guard matchesNone || index == next - 1 && symbols[index] == Self.many else { return false }
-        }
-        return true
-    }
-
     /// With values in the place of variables, and without patterns that lack one. Wildcards in a value are letters: whoever
     /// chooses a prefix or a tag cannot widen the policy.
     private func resolved(_ inquiry: Inquiry, for text: String, _ isUnknown: inout Bool) -> [UInt16] {
@@ -246,6 +229,22 @@ extension PatternList {
             start = end
         }
         return true
+    }
+
+    /// Whether the list certainly matches either all texts that begin with `prefix`, or none of them.
+    func treatsAlike(textsBeginningWith prefix: String) -> Bool {
+        let text = prefix.utf8.map { UInt16($0) }
+        var matchesNone = true
+        let lacksMatchOfAll = allSatisfy { pattern in
+            let letters = pattern.prefix { $0 <= 0xFF }
+            let isTooShort = letters.count == pattern.count && letters.count < text.count
+            if isTooShort || zip(letters, text).contains(where: { $0 != $1 }) { return true }
+            matchesNone = false
+            guard pattern.last == Self.many, pattern.allSatisfy({ $0 < Self.firstVariable }) else { return true }
+            let single: [UInt16] = [UInt16(pattern.count)] + pattern
+            return !Self.contains(prefix, single.span) { _ in true }
+        }
+        return matchesNone || !lacksMatchOfAll
     }
 
     /// Whether each stands for one text; or else for what begins with one text, goes on with `end`, and ends with anything.

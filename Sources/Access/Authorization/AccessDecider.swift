@@ -14,6 +14,8 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
     package let levels: LevelSettings
     let region: String
     private let documents = DocumentCache()
+    /// Of a bucket without documents.
+    private let noRules: HeldRules
     private let workers: AccountWorkers
     private let editor: AccessEditor<Engine>
 
@@ -25,6 +27,7 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
         workers = AccountWorkers(weights: weights)
         self.levels = levels
         self.region = region
+        noRules = HeldRules(BucketRules(region: region))
         self.engine = engine
         editor = AccessEditor(engine)
         self.credentials = credentials
@@ -99,17 +102,21 @@ package final class AccessDecider<Engine: ObjectEngine>: Sendable {
             if let grounds { all.add(grounds) }
             (grounds, records) = (all, newest)
         }
-        let rules = withAccountBlock(held?.rules ?? BucketRules(region: region), of: bucket.owner, in: records)
-        var right = BucketRight(bucketOwner: bucket.owner, ownership: rules.ownership)
+        // Rules are costly to copy, so they stay in their box.
+        var deciding = held ?? noRules
+        if deciding.rules.mayAdmitEveryone {
+            deciding = HeldRules(withAccountBlock(deciding.rules, of: bucket.owner, in: records))
+        }
+        var right = BucketRight(bucketOwner: bucket.owner, ownership: deciding.rules.ownership)
         right.basis = BucketRight.Basis(
             documents: bucket.documents, held: held, access: access, scope: scope(of: request, including: owner),
             grounds: grounds, caller: request.identity.recorded)
-        right.refusesPublicACLs = rules.publicAccessBlock.contains(.blockPublicACLs)
+        right.refusesPublicACLs = deciding.rules.publicAccessBlock.contains(.blockPublicACLs)
         if request.isWeak {
-            let isOwner = rules.admitsAsOwner(request.identity, of: bucket.owner)
+            let isOwner = deciding.rules.admitsAsOwner(request.identity, of: bucket.owner)
             right.ageMillisecondsMax = isOwner ? BucketRight.anyAge : levels.permissionAgeMillisecondsMax
         }
-        switch rules.decide(request, to: bucket.name, of: bucket.owner) {
+        switch deciding.rules.decide(request, to: bucket.name, of: bucket.owner) {
         case .refused: return nil
         case .admitted: break
         // Whoever forgets to ask for the object's word must not admit everybody.

@@ -1,5 +1,6 @@
 import AccessPolicy
 package import Engines
+import IAM
 import MetadataState
 
 /// Decides the operations of one transaction. Those that differ only in their keys share one decision, unless a policy could tell
@@ -39,6 +40,8 @@ extension ClientRequest {
     fileprivate func isDecidedAlikeForAllKeys(by right: BucketRight) -> Bool {
         var policies = identity.recorded?.caller.policies ?? Policies()
         policies.resource = right.held?.rules.policy
-        return neededActions.allSatisfy { policies.decideAlike($0.action, onAllObjectsIn: bucket) }
+        // No condition sees the key, so only the statements' resources can.
+        let prefix = Request.arn(bucket: bucket, key: "")
+        return neededActions.allSatisfy { policies.treatAlike(resourcesBeginningWith: prefix, for: $0.action) }
     }
 }

@@ -8,7 +8,7 @@ package import RequestLog
 /// Every call may be made from any executor. Calls run on the caller's executor and suspend, never block, while a disk or a
 /// peer is at work. A write returns once it is durable and applied; a thrown error other than `.unknownOutcome` says that
 /// nothing was changed. Bodies named by a write that failed (`VersionBody.stored`) are discarded by the engine.
-package protocol ObjectEngine: AnyObject, Sendable {
+package protocol ObjectEngine: Sendable {
     associatedtype BodyReader: ObjectBodyReader
 
     // MARK: Writes

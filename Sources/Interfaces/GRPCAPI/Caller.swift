@@ -128,24 +128,31 @@ private func matches(_ given: [UInt8], secret: String) -> Bool {
     return difference == 0
 }
 
-extension ClientRequest {
+extension Caller {
+    /// A request with the default options. An initializer of `ClientRequest` would copy it on its way out.
     /// - Parameter operation: the S3 operation that needs the same rights as the call.
+    func request(_ operation: S3Operation, bucket: String, key: String) -> ClientRequest {
+        var origin = RequestOrigin(address: context.peer.remoteAddress, isSecure: context.peer.isSecure)
+        (origin.tlsVersion, origin.userAgent) = (context.peer.tlsVersion?.rawValue, context.headers.first(name: "user-agent"))
+        var request = ClientRequest(
+            operation, bucket: bucket, key: [UInt8](byteCountMax: key.utf8.count) { $0.append(copying: key) }, by: identity,
+            from: consume origin, nowMilliseconds: nowMilliseconds)
+        request.attempt = attempt
+        // No call gives tags to a bucket, and none is decided a second time for them.
+        if operation == .createBucket { request.bucketTags = [] }
+        return consume request
+    }
+}
+
+extension ClientRequest {
     init(
         _ operation: S3Operation, by caller: Caller, bucket: String = "", key: String = "", versionID: String = "",
         prefix: String? = nil, read: ReadOptions = .linearizable
     ) {
-        let peer = caller.context.peer
-        var origin = RequestOrigin(address: peer.remoteAddress, isSecure: peer.isSecure)
-        (origin.tlsVersion, origin.userAgent) = (peer.tlsVersion?.rawValue, caller.context.headers.first(name: "user-agent"))
-        self.init(
-            operation, bucket: bucket, key: Array(key.utf8), by: caller.identity, from: origin,
-            nowMilliseconds: caller.nowMilliseconds)
+        self = caller.request(operation, bucket: bucket, key: key)
         versionText = versionID.isEmpty ? nil : versionID
         ask(read: read, by: caller)
-        attempt = caller.attempt
         if let prefix { options[.prefix] = prefix }
-        // No call gives tags to a bucket, and none is decided a second time for them.
-        if operation == .createBucket { bucketTags = [] }
     }
 
     /// The same with the preconditions of a write.

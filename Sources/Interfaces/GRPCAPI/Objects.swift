@@ -14,15 +14,15 @@ extension MetadataService {
 
     func putObject(_ message: RPCPutObjectRequest, _ context: GRPCContext) -> GRPCReply<GRPCEncodedMessage> {
         let id: RequestID?
-        do throws(S3Error) { id = try RequestID(context) } catch { return .failed(GRPCStatus(error)) }
+        do throws(S3Error) { id = try requestID(context) } catch { return .failed(GRPCStatus(error)) }
         guard (id?.number ?? 0) > 0 else { return GRPCExchange(.put(message, id), context, of: self).begin() }
         return once(message, context, replay: replayPut, call: call(to: message, context)).map(context.encode)
     }
 
     func request(to message: RPCPutObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
-        var request = try ClientRequest(putting: message.object, by: caller)
+        var request = try caller.request(putting: message.object)
         request.ask(write: try writeLevel(message.consistency), by: caller)
-        return request
+        return consume request
     }
 
     /// Nil: its body is large, or it has to wait for a key or for another server.
@@ -60,10 +60,11 @@ extension MetadataService {
     }
 
     func request(to message: RPCGetObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
-        let request = ClientRequest(
-            .getObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID,
-            read: try readOptions(message.read))
-        return message.hasAsOf ? try request.asOf(message.asOf) : request
+        var request = caller.request(.getObject, bucket: message.bucket, key: message.key)
+        if !message.versionID.isEmpty { request.versionText = message.versionID }
+        request.ask(read: try readOptions(message.read), by: caller)
+        if message.hasAsOf { request = try request.asOf(message.asOf) }
+        return consume request
     }
 
     func mustWait(for request: ClientRequest) throws(S3Error) -> Bool {

@@ -102,19 +102,22 @@ extension MetadataService {
     }
 }
 
-extension ClientRequest {
-    init(putting object: RPCObjectToPut, by caller: Caller, for operation: S3Operation = .putObject) throws(S3Error) {
-        self.init(operation, by: caller, bucket: object.bucket, key: object.key)
+extension Caller {
+    func request(putting object: RPCObjectToPut, for operation: S3Operation = .putObject) throws(S3Error) -> ClientRequest {
+        var request = request(operation, bucket: object.bucket, key: object.key)
         // Policies see no tags if the attributes are not valid. The operation then refuses them.
         if object.hasAttributes, !object.attributes.tags.isEmpty,
             try !StoredAttributes(unchecked: object.attributes).tags.isEmpty
         {
-            objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
+            request.objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
         }
-        lease = object.lease
-        if object.hasConditions { try setConditions(object.conditions) }
+        request.lease = object.lease
+        if object.hasConditions { try request.setConditions(object.conditions) }
+        return consume request
     }
+}
 
+extension ClientRequest {
     init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
         try setConditions(message.conditions)

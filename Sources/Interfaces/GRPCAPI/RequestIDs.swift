@@ -28,7 +28,7 @@ extension MetadataService {
                 () async throws(S3Error) -> Response in try await write(caller)
             }
         }
-        guard let id = try RequestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
+        guard let id = try requestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
         var caller: Caller
         var replies: [MetadataReply]?
         do throws(S3Error) {
@@ -42,6 +42,9 @@ extension MetadataService {
             return try await replay(try await recordedReplies(to: caller.attempt, after: error))
         }
     }
+
+    /// Nil: the call is not protected against retries.
+    func requestID(_ context: GRPCContext) throws(S3Error) -> RequestID? { try RequestID(context) }
 
     /// - Returns: the replies to an earlier attempt. Nil: none has succeeded, and none will.
     private func fence(before attempt: RequestAttempt, by caller: Caller) async throws(S3Error) -> [MetadataReply]? {

@@ -29,7 +29,7 @@ extension MetadataService {
         replay: @escaping @Sendable ([MetadataReply]) throws(S3Error) -> Response, call: UnaryCall<Response>
     ) -> GRPCReply<Response> {
         let id: RequestID?
-        do throws(S3Error) { id = try RequestID(context) } catch { return .failed(GRPCStatus(error)) }
+        do throws(S3Error) { id = try requestID(context) } catch { return .failed(GRPCStatus(error)) }
         guard let id, id.number > 0 else {
             var first = call
             first.replay = replay
