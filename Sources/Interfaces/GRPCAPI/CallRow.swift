@@ -16,8 +16,10 @@ struct CallRow {
     ) {
         method = .encoded { bytes, context in
             let message: Request
-            do throws(GRPCStatus) { message = try Request(direct: bytes) ?? Request(decoding: bytes) } catch {
-                return .failed(error)
+            if let decoded = Request(direct: bytes) {
+                message = decoded
+            } else {
+                do throws(GRPCStatus) { message = try Request(decoding: bytes) } catch { return .failed(error) }
             }
             guard context.note(message, audit) else { return reply(message, context) }
             return .later { try await log.auditing(message, context) { try await reply(message, context).response() } }
@@ -104,7 +106,7 @@ extension GRPCContext {
         -> GRPCRequestReader<Request>
     {
         var reader = reader
-        reader.inspect = { message in _ = note(message, audit) }
+        reader.inspect = { [self] message in _ = note(message, audit) }
         return reader
     }
 }

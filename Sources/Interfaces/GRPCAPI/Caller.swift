@@ -129,18 +129,15 @@ private func matches(_ given: [UInt8], secret: String) -> Bool {
 }
 
 extension Caller {
-    /// A request with the default options. An initializer of `ClientRequest` would copy it on its way out.
+    /// A request with the default options. Frequent calls then change it where it is to stay, because returning a changed one copies it.
     /// - Parameter operation: the S3 operation that needs the same rights as the call.
     func request(_ operation: S3Operation, bucket: String, key: String) -> ClientRequest {
-        var origin = RequestOrigin(address: context.peer.remoteAddress, isSecure: context.peer.isSecure)
-        (origin.tlsVersion, origin.userAgent) = (context.peer.tlsVersion?.rawValue, context.headers.first(name: "user-agent"))
-        var request = ClientRequest(
+        let origin = RequestOrigin(
+            address: context.peer.remoteAddress, isSecure: context.peer.isSecure, tlsVersion: context.peer.tlsVersion?.rawValue,
+            userAgent: context.headers.first(name: "user-agent"))
+        return ClientRequest(
             operation, bucket: bucket, key: [UInt8](byteCountMax: key.utf8.count) { $0.append(copying: key) }, by: identity,
-            from: consume origin, nowMilliseconds: nowMilliseconds)
-        request.attempt = attempt
-        // No call gives tags to a bucket, and none is decided a second time for them.
-        if operation == .createBucket { request.bucketTags = [] }
-        return consume request
+            from: origin, nowMilliseconds: nowMilliseconds, attempt: attempt)
     }
 }
 
@@ -153,6 +150,8 @@ extension ClientRequest {
         versionText = versionID.isEmpty ? nil : versionID
         ask(read: read, by: caller)
         if let prefix { options[.prefix] = prefix }
+        // No call gives tags to a bucket, and none is decided a second time for them.
+        if operation == .createBucket { bucketTags = [] }
     }
 
     /// The same with the preconditions of a write.

@@ -51,11 +51,16 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
     // MARK: Authenticate, reserve and admit
 
     func authenticate() throws(S3Error) {
-        let caller = try service.caller(context)
+        var caller = try service.caller(context)
         switch call {
         case .put(let message, let id):
-            request = try service.request(to: message, by: try service.attempting(message, with: id, by: caller))
-        case .get(let message): request = try service.request(to: message, by: caller)
+            let object = message.object
+            caller.attempt = try id?.attempt(at: message, by: caller)
+            request = caller.request(.putObject, bucket: object.bucket, key: object.key)
+            try withRequest { request throws(S3Error) in try service.describe(message, by: caller, in: &request) }
+        case .get(let message):
+            request = caller.request(.getObject, bucket: message.bucket, key: message.key)
+            try withRequest { request throws(S3Error) in try service.describe(message, by: caller, in: &request) }
         case .other(_, let describe): request = try describe(caller)
         }
     }
@@ -176,8 +181,12 @@ extension GRPCExchange {
             return .later { [self] in
                 switch call {
                 case .put(let message, _):
-                    try context.encode(try await finish(service.call(to: message, context), after: failure))
-                case .get(let message): try context.encode(try await finish(service.call(to: message), after: failure))
+                    try context.encode(
+                        try await finish(after: failure, replay: service.replayPut) { request throws(S3Error) in
+                            try await service.put(message, request, on: eventLoop)
+                        })
+                case .get(let message):
+                    try context.encode(try await finish { request throws(S3Error) in try await service.get(message, request) })
                 case .other: preconditionFailure("the call has begun in a task")
                 }
             }
@@ -196,20 +205,23 @@ extension GRPCExchange {
         if case .refusal(let error) = reply { throw GRPCStatus(error) }
         // An audited call goes on when its client leaves, so that its line can say what became of it.
         if Task.isCancelled, !context.notes.withFacts({ $0.isAudited }) { throw .cancelled }
-        return try await finish(call, after: nil)
+        return try await finish(replay: call.replay, call.later)
     }
 
     /// The last stages in a task. A write that fails may be a duplicate, whose original has the response.
-    private func finish<Response>(_ call: UnaryCall<Response>, after failure: S3Error?) async throws(GRPCStatus) -> Response {
+    private func finish<Response>(
+        after failure: S3Error? = nil, replay: (([MetadataReply]) throws(S3Error) -> Response)? = nil,
+        _ perform: (ClientRequest) async throws(S3Error) -> Response
+    ) async throws(GRPCStatus) -> Response {
         let request = withRequest { $0 }
         do throws(S3Error) {
             if let failure { throw failure }
-            let response = try await service.permitted(request, call.later)
+            let response = try await service.permitted(request, perform)
             progress.leaveGate(isTimed: true)
             return response
         } catch {
             defer { progress.leaveGate(isTimed: false) }
-            guard let replay = call.replay, let attempt = request.attempt else { throw GRPCStatus(error) }
+            guard let replay, let attempt = request.attempt else { throw GRPCStatus(error) }
             do throws(S3Error) { return try replay(try await service.recordedReplies(to: attempt, after: error)) } catch {
                 throw GRPCStatus(error)
             }

@@ -21,7 +21,7 @@ extension MetadataService {
                 let object = RPCObjectToPut.with {
                     ($0.bucket, $0.key, $0.attributes) = (message.bucket, message.key, message.attributes)
                 }
-                return try caller.request(putting: object, for: .createMultipartUpload)
+                return try ClientRequest(putting: object, by: caller, for: .createMultipartUpload)
             }) { request throws(S3Error) in
                 let attributes = try StoredAttributes(message.attributes)
                 let cipher = try await objects.newCipher(try objects.encryption(nil, for: request))

@@ -16,13 +16,19 @@ extension MetadataService {
         let id: RequestID?
         do throws(S3Error) { id = try requestID(context) } catch { return .failed(GRPCStatus(error)) }
         guard (id?.number ?? 0) > 0 else { return GRPCExchange(.put(message, id), context, of: self).begin() }
-        return once(message, context, replay: replayPut, call: call(to: message, context)).map(context.encode)
+        let retry = UnaryCall(byteCount: UInt64(message.data.count)) { caller throws(S3Error) in
+            var request = caller.request(.putObject, bucket: message.object.bucket, key: message.object.key)
+            try describe(message, by: caller, in: &request)
+            return request
+        } later: { request throws(S3Error) in
+            try await put(message, request, on: context.peer.eventLoop)
+        }
+        return once(message, context, replay: replayPut, call: retry).map(context.encode)
     }
 
-    func request(to message: RPCPutObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
-        var request = try caller.request(putting: message.object)
+    func describe(_ message: RPCPutObjectRequest, by caller: Caller, in request: inout ClientRequest) throws(S3Error) {
+        try request.setOptions(of: message.object)
         request.ask(write: try writeLevel(message.consistency), by: caller)
-        return consume request
     }
 
     /// Nil: its body is large, or it has to wait for a key or for another server.
@@ -38,18 +44,16 @@ extension MetadataService {
     }
 
     /// The same put in a task.
-    func call(to message: RPCPutObjectRequest, _ context: GRPCContext) -> UnaryCall<RPCPutObjectResponse> {
-        UnaryCall(
-            byteCount: UInt64(message.data.count), request: { caller throws(S3Error) in try request(to: message, by: caller) },
-            later: { request throws(S3Error) in
-                let content = try await contents(of: [message], on: context.peer.eventLoop)[0]
-                let put = try await put(content, as: message.object, request)
-                let result = try await engine.write(put, consistency: request.write, for: request)
-                return RPCPutObjectResponse(result, appliedIndex: appliedIndex)
-            }, replay: replayPut)
+    func put(_ message: RPCPutObjectRequest, _ request: ClientRequest, on eventLoop: any EventLoop) async throws(S3Error)
+        -> RPCPutObjectResponse
+    {
+        let content = try await contents(of: [message], on: eventLoop)[0]
+        let put = try await put(content, as: message.object, request)
+        return RPCPutObjectResponse(
+            try await engine.write(put, consistency: request.write, for: request), appliedIndex: appliedIndex)
     }
 
-    private func replayPut(_ replies: [MetadataReply]) throws(S3Error) -> RPCPutObjectResponse {
+    func replayPut(_ replies: [MetadataReply]) throws(S3Error) -> RPCPutObjectResponse {
         RPCPutObjectResponse(try replies.putResult(), appliedIndex: appliedIndex)
     }
 
@@ -59,12 +63,10 @@ extension MetadataService {
         GRPCExchange(.get(message), context, of: self).begin()
     }
 
-    func request(to message: RPCGetObjectRequest, by caller: Caller) throws(S3Error) -> ClientRequest {
-        var request = caller.request(.getObject, bucket: message.bucket, key: message.key)
+    func describe(_ message: RPCGetObjectRequest, by caller: Caller, in request: inout ClientRequest) throws(S3Error) {
         if !message.versionID.isEmpty { request.versionText = message.versionID }
         request.ask(read: try readOptions(message.read), by: caller)
         if message.hasAsOf { request = try request.asOf(message.asOf) }
-        return consume request
     }
 
     func mustWait(for request: ClientRequest) throws(S3Error) -> Bool {
@@ -93,11 +95,9 @@ extension MetadataService {
     }
 
     /// The same get in a task.
-    func call(to message: RPCGetObjectRequest) -> UnaryCall<RPCGetObjectResponse> {
-        UnaryCall(request: { caller throws(S3Error) in try request(to: message, by: caller) }) { request throws(S3Error) in
-            try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> RPCGetObjectResponse in
-                try await read(request, withoutBody: message.withoutBody)
-            }
+    func get(_ message: RPCGetObjectRequest, _ request: ClientRequest) async throws(S3Error) -> RPCGetObjectResponse {
+        try await objects.inTurn(of: request.identity) { () async throws(S3Error) -> RPCGetObjectResponse in
+            try await read(request, withoutBody: message.withoutBody)
         }
     }
 

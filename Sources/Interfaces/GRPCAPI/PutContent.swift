@@ -102,22 +102,23 @@ extension MetadataService {
     }
 }
 
-extension Caller {
-    func request(putting object: RPCObjectToPut, for operation: S3Operation = .putObject) throws(S3Error) -> ClientRequest {
-        var request = request(operation, bucket: object.bucket, key: object.key)
+extension ClientRequest {
+    init(putting object: RPCObjectToPut, by caller: Caller, for operation: S3Operation = .putObject) throws(S3Error) {
+        self = caller.request(operation, bucket: object.bucket, key: object.key)
+        try setOptions(of: object)
+    }
+
+    mutating func setOptions(of object: RPCObjectToPut) throws(S3Error) {
         // Policies see no tags if the attributes are not valid. The operation then refuses them.
         if object.hasAttributes, !object.attributes.tags.isEmpty,
             try !StoredAttributes(unchecked: object.attributes).tags.isEmpty
         {
-            request.objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
+            objectTags = (try? StoredAttributes(object.attributes))?.tags ?? []
         }
-        request.lease = object.lease
-        if object.hasConditions { try request.setConditions(object.conditions) }
-        return consume request
+        lease = object.lease
+        if object.hasConditions { try setConditions(object.conditions) }
     }
-}
 
-extension ClientRequest {
     init(deleting message: RPCDeleteObjectRequest, by caller: Caller) throws(S3Error) {
         self.init(.deleteObject, by: caller, bucket: message.bucket, key: message.key, versionID: message.versionID)
         try setConditions(message.conditions)

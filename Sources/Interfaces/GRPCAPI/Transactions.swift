@@ -61,7 +61,7 @@ extension MetadataService {
                 if Task.isCancelled { throw .clientLeft }
                 request = try await access.admitted(request)
             }
-            steps.append(Step(operation, consume request))
+            steps.append(Step(operation, request))
         }
         place = nil
         let puts = steps.compactMap { if case .put(let put) = $0.operation { put } else { nil } }
@@ -313,7 +313,7 @@ extension RPCOperation {
 extension RPCOperation.OneOf_Operation {
     fileprivate func request(by caller: Caller) throws(S3Error) -> ClientRequest {
         switch self {
-        case .put(let put): return try caller.request(putting: put.object)
+        case .put(let put): return try ClientRequest(putting: put.object, by: caller)
         case .delete(let delete): return try ClientRequest(deleting: delete, by: caller)
         case .setTags(let tagging): return try ClientRequest(tagging: tagging, by: caller)
         case .get(let get): return ClientRequest(.getObject, by: caller, bucket: get.bucket, key: get.key)
@@ -326,7 +326,7 @@ extension RPCOperation.OneOf_Operation {
                 ($0.bucket, $0.key, $0.attributes) = (update.bucket, update.key, update.attributes)
                 $0.conditions.ifMatch = update.etag.isEmpty ? update.conditions.ifMatch : [update.etag]
             }
-            return try caller.request(putting: object)
+            return try ClientRequest(putting: object, by: caller)
         case .checkEmpty(let check):
             guard check.prefix.utf8.count <= ObjectKey.byteCountMax else {
                 throw .invalid("the prefix of check_empty can have at most \(ObjectKey.byteCountMax) bytes")

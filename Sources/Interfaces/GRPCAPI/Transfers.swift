@@ -24,7 +24,7 @@ extension MetadataService {
                 RPCUploadObjectRequest.with { $0.object = object }, context, byteCount: .max,
                 replay: { replies throws(S3Error) in try replies.putResult() }
             ) { caller throws(S3Error) in
-                var request = try caller.request(putting: object)
+                var request = try ClientRequest(putting: object, by: caller)
                 request.admit(try await access.decide(request))
                 let body = body(messages, context) { if case .data(let data)? = $0.part { data } else { nil } }
                 do throws(S3Error) {

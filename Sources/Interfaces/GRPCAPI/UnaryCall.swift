@@ -33,7 +33,11 @@ extension MetadataService {
         guard let id, id.number > 0 else {
             var first = call
             first.replay = replay
-            first.request = { caller throws(S3Error) in try call.request(try attempting(message, with: id, by: caller)) }
+            first.request = { caller throws(S3Error) in
+                var caller = caller
+                caller.attempt = try id?.attempt(at: message, by: caller)
+                return try call.request(caller)
+            }
             return answer(context, first)
         }
         return .later { [self] in
@@ -43,13 +47,6 @@ extension MetadataService {
                 }
             } catch { throw GRPCStatus(error) }
         }
-    }
-
-    /// The caller of a write's first attempt.
-    func attempting(_ message: some Message, with id: RequestID?, by caller: Caller) throws(S3Error) -> Caller {
-        var caller = caller
-        caller.attempt = try id?.attempt(at: message, by: caller)
-        return caller
     }
 
     /// Does what the request is for if its caller may, and decides that again if users or policies change meanwhile.

@@ -15,7 +15,7 @@ extension ClientRequest {
         if access != nil { reference.scope = right?.scope ?? .all }
         reference.keepsBody = right?.keepsBody ?? false
         reference.cause = cause
-        return consume reference
+        return reference
     }
 
     /// For the change feed. Nil: the root user of the bucket's owner has put an object, which is what it takes for granted.

@@ -64,7 +64,7 @@ package struct ClientRequest: Sendable {
 
     package init(
         _ operation: S3Operation, bucket: String, key: [UInt8], by identity: S3Identity, from origin: RequestOrigin,
-        nowMilliseconds: UInt64
+        nowMilliseconds: UInt64, attempt: RequestAttempt? = nil
     ) {
         self.operation = operation
         self.bucket = bucket
@@ -72,6 +72,7 @@ package struct ClientRequest: Sendable {
         self.identity = identity
         self.origin = origin
         self.nowMilliseconds = nowMilliseconds
+        self.attempt = attempt
     }
 
     /// For two requests of one call: whether a decision sees the same in both, but for the key. A new field belongs in here.
@@ -122,5 +123,7 @@ package struct RequestOrigin: Sendable {
 }
 
 extension RequestOrigin {
-    package init(address: SocketAddress?, isSecure: Bool) { self.init(address: address, isSecure: isSecure, proof: .direct) }
+    package init(address: SocketAddress?, isSecure: Bool, tlsVersion: String? = nil, userAgent: String? = nil) {
+        self.init(address: address, isSecure: isSecure, tlsVersion: tlsVersion, userAgent: userAgent, proof: .direct)
+    }
 }

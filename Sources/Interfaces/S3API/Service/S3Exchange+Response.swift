@@ -1,4 +1,5 @@
 import Authorization
+import Fairness
 import HTTP1Server
 import NIOHTTP1
 import RequestLog

@@ -42,13 +42,14 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
     // MARK: Authenticate, reserve and admit
 
     func authenticate() throws(S3Error) {
-        var admitted = try AdmittedRequest(
+        admitted = try AdmittedRequest(
             report.request, requestID: report.requestID, configuration: service.configuration, verifier: service.verifier,
             operation: &report.routed)
-        // The console lists what it has just written.
-        if case .console = report.interface { admitted.request.facts.write = .strong }
-        report.admit(admitted.request.facts)
-        self.admitted = consume admitted
+        withAdmitted { admitted in
+            // The console lists what it has just written.
+            if case .console = report.interface { admitted.request.facts.write = .strong }
+            report.admit(admitted.request.facts)
+        }
     }
 
     private var account: String { withAdmitted { $0.request.facts.identity.owner.canonicalID } }
