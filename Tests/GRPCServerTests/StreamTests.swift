@@ -1,4 +1,5 @@
 import GRPCServer
+import HTTP1Server
 import NIOCore
 import NIOHTTP2
 import NIOPosix
@@ -135,6 +136,32 @@ import Testing
             #expect(ContinuousClock.now - start > .milliseconds(90))
             client.send(ByteBuffer(), on: id, endStream: true)
             #expect(try await client.answer(to: id).texts == ["\(sent)"])
+            try await client.close()
+        }
+    }
+
+    @Test(
+        "An upload's window grows as far as its account has room",
+        arguments: [(256, 7000...9000), (12, 1000...2500), (1, 0...500)] as [(Int, ClosedRange<Int>)])
+    func uploadWindow(budgetMebibytes: Int, windowKibibytes: ClosedRange<Int>) async throws {
+        let count = Counter()
+        let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in
+            while try await requests.next() != nil { count.increment() }
+            return Text()
+        }
+        try await withServer({ $0.limits.budget = HTTPBufferBudget(byteCountMax: budgetMebibytes << 20) }, ["Upload": method]) {
+            _, port in
+            let client = try await TestClient(port: port)
+            let id = client.open("/test.Test/Upload")
+            let message = try TestClient.framed(String(repeating: "x", count: 200_000))
+            for _ in 0..<30 { client.send(message, on: id) }
+            try await waitUntil { count.count == 30 }
+            _ = try await client.call("/test.Test/Echo")
+            let grantedByteCount: Int = client.answers[id]?.grantedByteCount ?? 0
+            let window: Int = 64 + (grantedByteCount - 30 * message.readableBytes) / 1024
+            #expect(windowKibibytes.contains(window))
+            client.send(ByteBuffer(), on: id, endStream: true)
+            #expect(await client.answer(to: id).status == 0)
             try await client.close()
         }
     }
