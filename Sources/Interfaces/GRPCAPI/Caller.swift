@@ -8,7 +8,6 @@ import RequestLog
 import SharedOperations
 import SwiftProtobuf
 import Telemetry
-import TextFormats
 
 /// Who calls, once that is proved, and from where.
 struct Caller: Sendable {
@@ -24,12 +23,12 @@ extension MetadataService {
     /// - Throws: `AuthorizationHeaderMalformed`, `InvalidAccessKeyId`, `SignatureDoesNotMatch`, what is wrong with a session's token.
     func caller(_ context: GRPCContext) throws(S3Error) -> Caller {
         let now = authority.clock()
-        guard let field = context.headers.first(name: "authorization"), let (accessKey, secretKey) = Self.basic(field) else {
+        guard let sent = context.sentKeys else {
             throw .authorizationHeaderMalformed("it must use Basic, with an access key and its secret key")
         }
-        let token = context.headers.first(name: "x-amz-security-token")
-        let credential = try authority.credentials.credential(accessKey: accessKey, token: token, nowMilliseconds: now)
-        guard matches(secretKey, secret: credential.secretKey) else {
+        let credential = try authority.credentials.credential(
+            accessKey: sent.accessKey, token: sent.token, nowMilliseconds: now)
+        guard sent.hasSecret(credential.secretKey) else {
             throw S3Error("SignatureDoesNotMatch", .forbidden, "The secret key does not match the access key.")
         }
         let identity = S3Identity(credential)
@@ -54,8 +53,8 @@ extension MetadataService {
     func account(of context: GRPCContext) -> String? {
         do throws(S3Error) { return try caller(context).identity.owner.canonicalID } catch {
             guard error.isColdCaller, let known = authority.iam.secret(ofCaller: error),
-                let sent = context.headers.first(name: "authorization").flatMap(Self.basic),
-                matches(sent.secretKey, secret: known.secretKey)
+                let sent = context.sentKeys,
+                sent.hasSecret(known.secretKey)
             else { return nil }
             return known.owner.canonicalID
         }
@@ -87,7 +86,7 @@ extension MetadataService {
         guard let identity = noted ?? (record.status == 403 ? nil : try? caller(context).identity) else {
             // Only this error proves that the key exists. An unknown one may be a misplaced secret.
             guard record.error == "SignatureDoesNotMatch" else { return }
-            record.accessKey = context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey
+            record.accessKey = context.sentKeys?.accessKey
             return
         }
         (record.user, record.account, record.accessKey) = (identity.userName, identity.owner.displayName, identity.accessKey)
@@ -97,34 +96,14 @@ extension MetadataService {
         if let cause = status.cause {
             failures.write(
                 "gRPC", status: status.code == .unavailable ? 503 : 500, code: "\(status.code)", cause: cause,
-                request: ["request": "\(context.headers.first(name: ":path") ?? "")", "request-id": "\(context.notes.id)"])
+                request: ["request": "\(context.headers.path)", "request-id": "\(context.notes.id)"])
         }
         guard status.code == .permissionDenied || status.code == .unauthenticated else { return }
         authority.audit.write(
-            call: context.headers.first(name: ":path") ?? "", isDenial: status.code == .permissionDenied,
-            accessKey: context.headers.first(name: "authorization").flatMap(Self.basic)?.accessKey,
+            call: context.headers.path, isDenial: status.code == .permissionDenied,
+            accessKey: context.sentKeys?.accessKey,
             from: context.peer.remoteAddress)
     }
-
-    /// RFC 7617. Neither of the two keys can have a colon in it that matters: the first one divides them.
-    private static func basic(_ field: String) -> (accessKey: String, secretKey: [UInt8])? {
-        let scheme = "basic "
-        guard ASCIICase.hasPrefix(field, scheme),
-            let bytes = Base64.decode(Array(Array(field.utf8).dropFirst(scheme.utf8.count))),
-            let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
-        else { return nil }
-        return (String(decoding: bytes[..<colon], as: UTF8.self), Array(bytes[(colon + 1)...]))
-    }
-}
-
-/// Takes the same time however much of the guess is right.
-@inline(never)
-private func matches(_ given: [UInt8], secret: String) -> Bool {
-    let expected = Array(secret.utf8)
-    guard !expected.isEmpty else { return given.isEmpty }
-    var difference = given.count ^ expected.count
-    for place in given.indices { difference |= Int(given[place] ^ expected[place % expected.count]) }
-    return difference == 0
 }
 
 extension Caller {
@@ -133,7 +112,7 @@ extension Caller {
     func request(_ operation: S3Operation, bucket: String, key: String) -> ClientRequest {
         let origin = RequestOrigin(
             address: context.peer.remoteAddress, isSecure: context.peer.isSecure, tlsVersion: context.peer.tlsVersion?.rawValue,
-            userAgent: context.headers.first(name: "user-agent"))
+            userAgent: context.headers.userAgent)
         return ClientRequest(
             operation, bucket: bucket, key: [UInt8](byteCountMax: key.utf8.count) { $0.append(copying: key) }, by: identity,
             from: origin, nowMilliseconds: nowMilliseconds, attempt: attempt)

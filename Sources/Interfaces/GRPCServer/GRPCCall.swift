@@ -16,7 +16,7 @@ final class GRPCCall: @unchecked Sendable {
     }
 
     let id: StreamID
-    let method: GRPCMethod?
+    let method: ServedMethod?
     let context: GRPCContext
     /// Since when the client could have sent its message, or more of its upload; of the loop's clock.
     var start: NIODeadline
@@ -85,7 +85,7 @@ final class GRPCCall: @unchecked Sendable {
     private var bufferByteCount = 0
 
     init(
-        id: StreamID, method: GRPCMethod?, context: GRPCContext, share: AccountShare, start: NIODeadline,
+        id: StreamID, method: ServedMethod?, context: GRPCContext, share: AccountShare, start: NIODeadline,
         messageByteCountMax: Int
     ) {
         self.id = id

@@ -7,7 +7,7 @@ import RequestLog
 extension GRPCConnection {
     /// The share of a new call. Callers that are not known have one together.
     /// - Returns: also whether the account may have this connection.
-    func share(for method: GRPCMethod?, _ context: GRPCContext) -> (share: AccountShare, isAssigned: Bool) {
+    func share(for method: ServedMethod?, _ context: GRPCContext) -> (share: AccountShare, isAssigned: Bool) {
         let credentials = context.headers.credentials
         if let lastCaller, lastCaller.credentials === credentials { return (lastCaller.share, true) }
         guard let credentials, let account = method?.account?(context) else { return (place.client.share(of: ""), true) }

@@ -13,7 +13,7 @@ extension GRPCConnection {
         record(GRPCOutcome(httpStatus: 503, error: "REFUSED_STREAM"), of: method, makeContext(headers, deadline: nil))
     }
 
-    func record(_ outcome: GRPCOutcome, of method: GRPCMethod?, _ context: GRPCContext) {
+    func record(_ outcome: GRPCOutcome, of method: ServedMethod?, _ context: GRPCContext) {
         let operation = method?.name ?? "Unknown"
         guard var record = context.notes.record(interface: .grpc, operation: operation, status: outcome.httpStatus) else {
             return

@@ -11,7 +11,7 @@ package final class GRPCContext: Sendable {
     package let peer: GRPCPeer
     package let notes: RequestNotes
 
-    init(headers: HPACKHeaders, deadline: NIODeadline?, peer: GRPCPeer, notes: RequestNotes) {
+    init(headers: GRPCHeaders, deadline: NIODeadline?, peer: GRPCPeer, notes: RequestNotes) {
         (self.headers, self.deadline, self.peer, self.notes) = (headers, deadline, peer, notes)
     }
 }

@@ -36,7 +36,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
 
     package let loop: ServerLoop
     /// By their paths.
-    let methods: [String: GRPCMethod]
+    let methods: [String: ServedMethod]
     let limits: GRPCServerLimits
     let timeouts: GRPCServerTimeouts
     let requests: RequestHub
@@ -47,7 +47,7 @@ package final class GRPCServerPart: ServerPart, @unchecked Sendable {
 
     package init(loop: ServerLoop, methods: [String: GRPCMethod], configuration: GRPCServerConfiguration) {
         self.loop = loop
-        self.methods = methods
+        self.methods = methods.mapValues(ServedMethod.init)
         limits = configuration.limits
         timeouts = configuration.timeouts
         requests = configuration.requests
