@@ -303,7 +303,7 @@ let package = Package(
             "Tests/GRPCAPITests",
             [
                 "Authorization", "Engines", "GRPCAPI", "GRPCServer", "MetadataState", "NIOCore", "SharedOperations",
-                "SwiftProtobuf",
+                "RandomTestKit", "SwiftProtobuf",
             ]),
         tests(
             "Tests/GRPCServerTests",

@@ -104,7 +104,11 @@ extension MetadataService {
 
 extension ClientRequest {
     init(putting object: RPCObjectToPut, by caller: Caller, for operation: S3Operation = .putObject) throws(S3Error) {
-        self.init(operation, by: caller, bucket: object.bucket, key: object.key)
+        self = caller.request(operation, bucket: object.bucket, key: object.key)
+        try setOptions(of: object)
+    }
+
+    mutating func setOptions(of object: RPCObjectToPut) throws(S3Error) {
         // Policies see no tags if the attributes are not valid. The operation then refuses them.
         if object.hasAttributes, !object.attributes.tags.isEmpty,
             try !StoredAttributes(unchecked: object.attributes).tags.isEmpty

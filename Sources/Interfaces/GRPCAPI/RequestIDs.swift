@@ -43,30 +43,6 @@ extension MetadataService {
         }
     }
 
-    /// As the other, for a unary call. A first attempt takes the same path as a call without an id.
-    func once<Response>(
-        _ message: some Message, _ context: GRPCContext,
-        replay: @escaping @Sendable ([MetadataReply]) throws(S3Error) -> Response, call: UnaryCall<Response>
-    ) -> GRPCReply<Response> {
-        do throws(S3Error) {
-            guard let id = try requestID(context) else { return answer(context, call) }
-            if id.number == 0, var caller = try? caller(context) {
-                let attempt = try id.attempt(at: message, by: caller)
-                var call = call
-                caller.attempt = attempt
-                call.recover = { error throws(S3Error) in try replay(try await recordedReplies(to: attempt, after: error)) }
-                return answer(caller, call)
-            }
-        } catch { return .failed(GRPCStatus(error)) }
-        return .later { [self] in
-            do throws(S3Error) {
-                return try await once(message, context, byteCount: call.byteCount, replay: replay) { caller throws(S3Error) in
-                    try await permitted(try call.request(caller), call.later)
-                }
-            } catch { throw GRPCStatus(error) }
-        }
-    }
-
     /// 0 tells a client to use request ids, which is always safe.
     func sessionTicket() async -> UInt64 {
         guard engine.runs(.safeDefaults) else { return 0 }
