@@ -30,18 +30,9 @@ package struct SharedRights {
         }
         guard let right = access.rightAtHand(of: request) else { return nil }
         if precedents.count < Self.precedentCountMax {
-            precedents.append(Precedent(request, request.isDecidedAlikeForAllKeys(by: right) ? right : nil))
+            let isAlike = request.isDecidedAlike(forKeysWithPrefix: [], bucketPolicy: right.held?.rules.policy)
+            precedents.append(Precedent(request, isAlike ? right : nil))
         }
         return right
-    }
-}
-
-extension ClientRequest {
-    fileprivate func isDecidedAlikeForAllKeys(by right: BucketRight) -> Bool {
-        var policies = identity.recorded?.caller.policies ?? Policies()
-        policies.resource = right.held?.rules.policy
-        // No condition sees the key, so only the statements' resources can.
-        let prefix = Request.arn(bucket: bucket, key: "")
-        return neededActions.allSatisfy { policies.treatAlike(resourcesBeginningWith: prefix, for: $0.action) }
     }
 }

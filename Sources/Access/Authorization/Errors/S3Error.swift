@@ -6,6 +6,8 @@ package struct S3Error: Error, Sendable, Equatable {
     package var isUnavailable = false
     /// What was asked for may have been done, or may still be.
     package var isOutcomeUnknown = false
+    /// The state machine gave this refusal after it had found the write to be no duplicate.
+    package var rulesOutDuplicate = false
     /// Why the server has failed: for its log, never for the client.
     package var cause: String?
     package var status: Status

@@ -19,13 +19,15 @@ package final class FeedWatchers: Sendable {
 
     private let engine: any CoordinatedEngine
     private let state = Mutex(State())
+    /// A copy of the router's count, which every watcher reads for every page.
+    private let doubts = Atomic<Int>(0)
 
     package init(_ engine: any CoordinatedEngine) { self.engine = engine }
 
     package var count: Int { state.withLock { $0.router.watcherCount } }
     package var wakeCount: UInt64 { state.withLock { $0.router.wakeCount } }
     /// Rises when the node may have missed a revocation. Until then, a right holds as long as the node's own state allows it.
-    package var doubtCount: Int { state.withLock { $0.router.doubtCount } }
+    package var doubtCount: Int { doubts.load(ordering: .acquiring) }
 
     /// Subscribe before the first read of the feed.
     package func subscribe(to interest: FeedInterest) -> FeedSubscription {
@@ -41,6 +43,7 @@ package final class FeedWatchers: Sendable {
     fileprivate func update<Value: Sendable>(_ change: (inout Router) -> Value) -> Value {
         let (value, woken) = state.withLock { state in
             let value = change(&state.router)
+            doubts.store(state.router.doubtCount, ordering: .releasing)
             startTasks(&state)
             // Under the lock, so that it cannot disturb the next reader.
             if state.router.watcherCount == 0 { state.reader.take()?.cancel() }

@@ -27,8 +27,6 @@ struct WatcherIndex: Sendable {
 
     private var buckets: [String: Bucket] = [:]
 
-    var isEmpty: Bool { buckets.isEmpty }
-
     private static func forEachTopic(of interest: FeedInterest, _ body: (Topic, _ length: Int) -> Void) {
         var prefixes = interest.prefixes.filter { $0.count <= ObjectKey.byteCountMax }.map { prefix in
             (hash: prefix.reduce(emptyHash, hash), length: prefix.count)

@@ -227,24 +227,11 @@ extension EngineReader {
     fileprivate func objects(of changes: [FeedChange]) throws(MetadataReadError) -> [SmallObject?] {
         var (objects, byteCount): ([SmallObject?], Int) = ([], 0)
         for change in changes where byteCount < 1 << 20 {
-            let object = try object(madeBy: change.listed.record)
+            let object = try version(madeBy: change.listed.record, orRevised: false)?.object
             objects.append(object)
             byteCount += object?.bytes?.readableBytes ?? 0
         }
         return objects
-    }
-
-    private func object(madeBy change: ChangeRecord) throws(MetadataReadError) -> SmallObject? {
-        guard change.revision != 0, [.objectCreated, .objectUpdated].contains(Change.Kind(change.kind)),
-            let bucket = try bucket(named: change.bucket)
-        else { return nil }
-        do throws(MetadataReadError) {
-            let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID ?? .null, in: bucket)
-            return version.revision == change.revision ? try metadata.smallObject(version, in: bucket) : nil
-        } catch {
-            guard case .failed(let cause) = error, [.noSuchVersion, .deleteMarker].contains(cause.code) else { throw error }
-            return nil
-        }
     }
 }
 
