@@ -25,6 +25,7 @@ import Testing
                 streamCountMax: 100, headersByteCountMax: 4000, streamWindowByteCount: 1 << 16, resetCountMaxPerTenth: 20,
                 controlFrameCountMaxPerTenth: 20))
         var answerByteCount = 1
+        var receivedByteCounts: [Int32: Int] = [:]
         private var unsent: [Int32: Int] = [:]
 
         init() {
@@ -66,7 +67,9 @@ import Testing
         }
 
         func receiveSettings() {}
-        func receive(_ bytes: ByteBuffer, isLast: Bool, on id: Int32) {}
+        func receive(_ bytes: ByteBuffer, isLast: Bool, on id: Int32) {
+            receivedByteCounts[id, default: 0] += bytes.readableBytes
+        }
         func receiveFarewell() {}
         func streamClosed(_ id: Int32) {}
     }
@@ -120,6 +123,19 @@ import Testing
         _ = server.exchange([])
         _ = server.exchange(Array(repeating: Frame(type: 0, id: 1, payload: [0]), count: 12_000))
         #expect(server.session.closeCode == nil)
+    }
+
+    @Test("The rest of a frame whose stream was reset does not reach another stream")
+    func resetWithinFrame() {
+        let server = Server()
+        _ = server.exchange([.headers(1, flags: 4), .headers(3, flags: 4)])
+        // The first of two bytes for stream 1. Then the second, and the end of stream 3.
+        let start: [UInt8] = [0, 0, 2, 0, 0, 0, 0, 0, 1, 7]
+        let rest: [UInt8] = [7, 0, 0, 0, 0, 1, 0, 0, 0, 3]
+        server.session.receive(ByteBuffer(bytes: start), at: .distantPast + .seconds(1), for: server)
+        server.session.reset(1, .cancel)
+        server.session.receive(ByteBuffer(bytes: rest), at: .distantPast + .seconds(1), for: server)
+        #expect(server.receivedByteCounts[3] == 0)
     }
 
     @Test("The first GOAWAY leaves before its PING")

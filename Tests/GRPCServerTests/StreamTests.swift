@@ -166,6 +166,30 @@ import Testing
         }
     }
 
+    @Test("An upload does not wait for the room that its own window holds")
+    func uploadBesideOwnWindow() async throws {
+        let count = Counter()
+        let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in
+            while try await requests.next() != nil { count.increment() }
+            return Text()
+        }
+        try await withServer({ $0.limits.budget = HTTPBufferBudget(byteCountMax: 12 << 20) }, ["Upload": method]) { _, port in
+            let client = try await TestClient(port: port)
+            let id = client.open("/test.Test/Upload")
+            let message = try TestClient.framed(String(repeating: "x", count: 200_000))
+            for _ in 0..<30 { client.send(message, on: id) }
+            try await waitUntil { count.count == 30 }
+            // Together with the grown window, this unfinished message fills the share.
+            var long = try TestClient.framed(String(repeating: "x", count: 2_600_000))
+            let stalled = client.open("/test.Test/Echo")
+            client.send(long.readSlice(length: 100) ?? ByteBuffer(), on: stalled)
+            _ = try await client.call("/test.Test/Echo")
+            client.send(try TestClient.framed(String(repeating: "x", count: 3_000_000)), on: id)
+            try await waitUntil { count.count == 31 }
+            try await client.close()
+        }
+    }
+
     @Test("A handler may answer before its client has sent all")
     func earlyEnd() async throws {
         let method = GRPCMethod.clientStream { (requests: GRPCRequestReader<Text>, _) in

@@ -112,7 +112,8 @@ extension GRPCConnection {
 
     /// An upload may pause for as long as the memory that it holds is not short.
     private func checkTimeout(ofUpload call: GRPCCall, now: NIODeadline) {
-        if call.reader == nil || isAwaitingRoom(call) { call.start = now }
+        // Uploads whose windows have grown could otherwise wait for each other's room forever.
+        if call.reader == nil || isAwaitingRoom(call) && call.aheadByteCount == 0 { call.start = now }
         guard now - call.start >= TimeAmount(server.timeouts.message) else { return }
         let holdsMessages = call.reservedByteCount + call.aheadByteCount > 0
         if call.share.transfers.hasRoom(for: .piece), !holdsMessages || call.share.messages.hasRoom(for: .piece) { return }

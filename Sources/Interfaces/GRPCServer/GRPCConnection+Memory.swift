@@ -71,7 +71,7 @@ extension GRPCConnection {
         // An upload that waits for its own memory must not take what the running ones need.
         let isHeldBack = call.method?.isUpload == true && call.memory?.byteCount == 0
         if !isHeldBack, reservedByteCount == 0 || reservedByteCount + byteCount <= server.limits.heldByteCountMaxPerConnection,
-            call.share.messages.hasRoom(for: .request)
+            call.share.messages.hasRoom(for: .request, besides: call.aheadByteCount)
         {
             return true
         }

@@ -13,7 +13,11 @@ extension GRPCConnection {
         if isAwaitingRoom(call) {
             if !findsRoom(for: messageByteCount, of: call) {
                 // An upload must not wait for room that its own window holds.
-                guard call.aheadByteCount >= messageByteCount else { return }
+                guard call.aheadByteCount >= messageByteCount else {
+                    let promisedByteCount = max(0, call.input.unreadByteCount + window - streamWindow)
+                    if call.aheadByteCount > promisedByteCount { moveAhead(call, by: promisedByteCount - call.aheadByteCount) }
+                    return
+                }
                 moveAhead(call, by: -messageByteCount)
             }
             call.reservedByteCount += messageByteCount

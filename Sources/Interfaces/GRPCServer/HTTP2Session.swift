@@ -237,7 +237,10 @@ package import NIOCore
         let head = unsafe frame.pointee.hd
         let id = head.stream_id
         switch head.kind {
-        case NGHTTP2_DATA: delegate?.receive(chunk.take()?.bytes ?? ByteBuffer(), isLast: head.endsStream, on: id)
+        case NGHTTP2_DATA:
+            // The library does not report the end of a frame whose stream was reset meanwhile.
+            if chunk?.id != id { passChunk() }
+            delegate?.receive(chunk.take()?.bytes ?? ByteBuffer(), isLast: head.endsStream, on: id)
         case NGHTTP2_HEADERS where unsafe frame.pointee.headers.cat == NGHTTP2_HCAT_REQUEST: open(id, isLast: head.endsStream)
         case NGHTTP2_HEADERS:
             // Trailers, which mean nothing.
