@@ -16,21 +16,21 @@ package struct EncodedListing {
         case complete
     }
 
-    /// The first byte of each field: its number, and 2 if a length follows.
-    private enum Tag {
-        static var objects: UInt8 { 1 << 3 | 2 }
-        static var commonPrefixes: UInt8 { 2 << 3 | 2 }
+    /// The numbers in metadata.proto.
+    private enum Field {
+        static var objects: UInt8 { 1 }
+        static var commonPrefixes: UInt8 { 2 }
         // Of `Entry`.
-        static var key: UInt8 { 1 << 3 | 2 }
-        static var etag: UInt8 { 2 << 3 | 2 }
-        static var size: UInt8 { 3 << 3 }
-        static var modified: UInt8 { 4 << 3 }
-        static var revision: UInt8 { 5 << 3 }
-        static var lease: UInt8 { 6 << 3 }
-        static var content: UInt8 { 7 << 3 | 2 }
+        static var key: UInt8 { 1 }
+        static var etag: UInt8 { 2 }
+        static var size: UInt8 { 3 }
+        static var modified: UInt8 { 4 }
+        static var revision: UInt8 { 5 }
+        static var lease: UInt8 { 6 }
+        static var content: UInt8 { 7 }
         // Of `Content`.
-        static var data: UInt8 { 1 << 3 | 2 }
-        static var external: UInt8 { 2 << 3 | 2 }
+        static var data: UInt8 { 1 }
+        static var external: UInt8 { 2 }
     }
 
     /// An entry without its key and its body, unless its numbers or its ETag are unusually long.
@@ -65,8 +65,8 @@ package struct EncodedListing {
             }
             switch showsBodies ? page.bodies[next] : .tooLarge {
             case .tooLarge: appendEntry(contentByteCount: nil)
-            case .data(let range): appendEntry(Tag.data, bodyBytes.span.extracting(range))
-            case .description(let range): appendEntry(Tag.external, bodyBytes.span.extracting(range))
+            case .data(let range): appendEntry(Field.data, bodyBytes.span.extracting(range))
+            case .description(let range): appendEntry(Field.external, bodyBytes.span.extracting(range))
             case .content(let index): return .needsContent(page.contents[index], key: page.objects[next].key.bytes)
             }
         }
@@ -91,10 +91,10 @@ package struct EncodedListing {
         return ByteBuffer(bytes: bytes)
     }
 
-    private mutating func appendEntry(_ tag: UInt8, _ body: Span<UInt8>) {
-        let byteCount = Self.fieldByteCount(length: body.count)
+    private mutating func appendEntry(_ field: UInt8, _ body: Span<UInt8>) {
+        let byteCount = WireFormat.fieldByteCount(length: body.count)
         appendEntry(contentByteCount: byteCount)
-        bytes.append(addingCapacity: byteCount) { $0.appendField(tag, body) }
+        bytes.append(addingCapacity: byteCount) { $0.append(field: field, bytes: body) }
     }
 
     /// Appends the next entry up to the bytes of its content, which must follow.
@@ -102,20 +102,20 @@ package struct EncodedListing {
         let (objects, stamp) = (page.objects, page.stamps[next])
         let (key, fields) = (objects.key(at: next), objects.fields(at: next))
         let etagByteCount = fields.etag.unquotedByteCount
-        var byteCount = Self.fieldByteCount(length: key.count) + Self.fieldByteCount(length: etagByteCount)
-        byteCount += Self.fieldByteCount(fields.size) + Self.fieldByteCount(fields.lastModifiedMilliseconds)
-        byteCount += Self.fieldByteCount(stamp.revision) + Self.fieldByteCount(stamp.lease)
-        if let contentByteCount { byteCount += Self.fieldByteCount(length: contentByteCount) }
-        bytes.append(addingCapacity: Self.fieldByteCount(length: byteCount)) { entry in
-            entry.appendHead(Tag.objects, UInt64(byteCount))
-            entry.appendField(Tag.key, key)
-            entry.appendHead(Tag.etag, UInt64(etagByteCount))
+        var byteCount = WireFormat.fieldByteCount(length: key.count) + WireFormat.fieldByteCount(length: etagByteCount)
+        byteCount += WireFormat.fieldByteCount(fields.size) + WireFormat.fieldByteCount(fields.lastModifiedMilliseconds)
+        byteCount += WireFormat.fieldByteCount(stamp.revision) + WireFormat.fieldByteCount(stamp.lease)
+        if let contentByteCount { byteCount += WireFormat.fieldByteCount(length: contentByteCount) }
+        bytes.append(addingCapacity: WireFormat.fieldByteCount(length: byteCount)) { entry in
+            entry.appendHead(field: Field.objects, length: byteCount)
+            entry.append(field: Field.key, bytes: key)
+            entry.appendHead(field: Field.etag, length: etagByteCount)
             fields.etag.writeUnquoted(to: &entry)
-            entry.appendField(Tag.size, fields.size)
-            entry.appendField(Tag.modified, fields.lastModifiedMilliseconds)
-            entry.appendField(Tag.revision, stamp.revision)
-            entry.appendField(Tag.lease, stamp.lease)
-            if let contentByteCount { entry.appendHead(Tag.content, UInt64(contentByteCount)) }
+            entry.append(field: Field.size, number: fields.size)
+            entry.append(field: Field.modified, number: fields.lastModifiedMilliseconds)
+            entry.append(field: Field.revision, number: stamp.revision)
+            entry.append(field: Field.lease, number: stamp.lease)
+            if let contentByteCount { entry.appendHead(field: Field.content, length: contentByteCount) }
         }
         self.contentByteCount += contentByteCount ?? 0
         next += 1
@@ -124,46 +124,14 @@ package struct EncodedListing {
     /// Keys, prefixes and delimiters are UTF-8, so a common prefix is too.
     private mutating func appendFolders(count: Int) {
         for folder in folders.prefix(count) {
-            bytes.append(addingCapacity: Self.fieldByteCount(length: folder.count)) {
-                $0.appendField(Tag.commonPrefixes, folder.span)
+            bytes.append(addingCapacity: WireFormat.fieldByteCount(length: folder.count)) {
+                $0.append(field: Field.commonPrefixes, bytes: folder.span)
             }
         }
         folders.removeFirst(count)
     }
-
-    private static func fieldByteCount(length: Int) -> Int { 1 + varintByteCount(UInt64(length)) + length }
-
-    private static func fieldByteCount(_ number: UInt64) -> Int { number == 0 ? 0 : 1 + varintByteCount(number) }
-
-    private static func varintByteCount(_ number: UInt64) -> Int { (70 - (number | 1).leadingZeroBitCount) / 7 }
 }
 
 extension EntityTag {
     fileprivate var unquotedByteCount: Int { (isLong ? 64 : 32) + (partCount == 0 ? 0 : 1 + String(partCount).utf8.count) }
-}
-
-extension OutputSpan<UInt8> {
-    /// A tag and a varint.
-    @inline(__always)
-    fileprivate mutating func appendHead(_ tag: UInt8, _ number: UInt64) {
-        append(tag)
-        var rest = number
-        while rest >= 0x80 {
-            append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
-        }
-        append(UInt8(truncatingIfNeeded: rest))
-    }
-
-    /// Proto3 leaves out a number that is 0.
-    @inline(__always)
-    fileprivate mutating func appendField(_ tag: UInt8, _ number: UInt64) {
-        if number != 0 { appendHead(tag, number) }
-    }
-
-    @inline(__always)
-    fileprivate mutating func appendField(_ tag: UInt8, _ bytes: Span<UInt8>) {
-        appendHead(tag, UInt64(bytes.count))
-        append(copying: bytes)
-    }
 }

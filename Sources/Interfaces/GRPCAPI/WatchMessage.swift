@@ -11,15 +11,8 @@ import SwiftProtobuf
 /// Encoded fields can simply follow one another (protobuf.dev/programming-guides/encoding), so only lengths and positions are
 /// written here.
 package struct WatchMessage {
-    /// A field's number and wire type.
-    private enum Tag {
-        static let changes: UInt8 = 1 << 3 | 2, position: UInt8 = 2 << 3 | 2, midTransaction: UInt8 = 3 << 3
-        // Of `Position`.
-        static let history: UInt8 = 1 << 3, index: UInt8 = 2 << 3, offset: UInt8 = 3 << 3
-    }
-
     /// The most that the end of a message takes.
-    private static let endByteCountMax = 32
+    private static let endByteCountMax = 40
 
     private var bytes = ByteBuffer()
 
@@ -38,32 +31,22 @@ package struct WatchMessage {
         let fields = withTags ? try change.encoded(by: encode) : try encode()
         let byteCount = fields.readableBytes + (content?.readableBytes ?? 0)
         bytes.reserveCapacity(minimumWritableBytes: 6 + byteCount + Self.endByteCountMax)
-        write(Tag.changes, UInt64(byteCount))
+        bytes.appendFields(byteCountMax: 6) { $0.appendHead(field: 1, length: byteCount) }
         bytes.writeImmutableBuffer(fields)
         if let content { bytes.writeImmutableBuffer(content) }
     }
 
     /// Finishes a message that has all changes up to that position, and begins the next.
     package mutating func finish(at end: CommitPosition, history: UInt64) -> ByteBuffer {
-        write(Tag.position, 0)
-        let start = bytes.writerIndex
-        write(Tag.history, history)
-        write(Tag.index, end.index)
-        write(Tag.offset, UInt64(end.offset))
-        bytes.setInteger(UInt8(bytes.writerIndex - start), at: start - 1)
-        if !end.endsEntry { write(Tag.midTransaction, 1) }
-        return exchange(&bytes, with: ByteBuffer())
-    }
-
-    /// A tag, and a number or a length as a varint.
-    private mutating func write(_ tag: UInt8, _ number: UInt64) {
-        bytes.writeInteger(tag)
-        var rest = number
-        while rest > 0x7F {
-            bytes.writeInteger(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
+        bytes.appendFields(byteCountMax: Self.endByteCountMax) { response in
+            response.append(field: 2) { position in
+                position.append(field: 1, number: history)
+                position.append(field: 2, number: end.index)
+                position.append(field: 3, number: UInt64(end.offset))
+            }
+            response.append(field: 3, number: end.endsEntry ? 0 : 1)
         }
-        bytes.writeInteger(UInt8(rest))
+        return exchange(&bytes, with: ByteBuffer())
     }
 
     /// The field `content` of a change.
