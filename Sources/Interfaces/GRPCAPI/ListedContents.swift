@@ -17,19 +17,22 @@ extension MetadataService {
     /// Nil if the body is too large, or if the caller could not read it with GetObject.
     /// - Parameter listing: the request that admitted the caller to the bucket.
     func content(of object: SmallObject, key: [UInt8], listedBy listing: ClientRequest) async throws(S3Error) -> RPCContent? {
-        guard object.bytes != nil else { return nil }
-        let info = object.info
+        guard object.bytes != nil, try await mayRead(object.info, key: key, listedBy: listing) else { return nil }
+        return try await content(of: object)
+    }
+
+    /// Whether the caller of a listing or a watch could read this version with GetObject.
+    func mayRead(_ info: ObjectInfo, key: [UInt8], listedBy listing: ClientRequest) async throws(S3Error) -> Bool {
         var request = listing
         (request.operation, request.key, request.options) = (.getObject, key, [:])
         request.versionText = info.isLatest ? nil : info.versionID.text
         let decide = { @Sendable [access, request] () throws(S3Error) -> Bool in
             try access.allows(info.isLatest ? .getObject : .getObjectVersion, on: info, by: request)
         }
-        guard request.isCostlyToDecide ? try await access.deciding(for: request, decide) : try decide() else { return nil }
-        return try await content(of: object)
+        return request.isCostlyToDecide ? try await access.deciding(for: request, decide) : try decide()
     }
 
-    /// The same for a caller who may read it.
+    /// The body for a caller who may read it.
     func content(of object: SmallObject) async throws(S3Error) -> RPCContent? {
         guard var bytes = object.bytes else { return nil }
         let info = object.info

@@ -37,6 +37,8 @@ extension MetadataService {
         let interval = Duration.milliseconds(
             message.progressIntervalMs == 0 ? Self.progressMillisecondsDefault : max(100, message.progressIntervalMs))
         let subscription = coordinator.watchers.subscribe(to: watcher.interest)
+        if message.withBodies { watchedBodies.addWatcher() }
+        defer { if message.withBodies { watchedBodies.removeWatcher() } }
         var output = WatchOutput(writer, contenderPrefix: message.withBodies ? "" : message.contenderPrefix, interval: interval)
         var wake: FeedWake?
         var countedByteCount = 0
@@ -64,7 +66,7 @@ extension MetadataService {
                 }
                 ending = try await watcher.admitToDeleted(&page)
             }
-            let count = try await watcher.tell(page, wokenAt: wake.take()?.index ?? appliedIndex, to: &output)
+            let count = try await watcher.tell(page, wokenAt: wake.take()?.index ?? stateIndex, to: &output)
             page.changes = []
             let end = max(page.end, changes.after ?? page.end)
             try await output.reach(end, history: page.history, isEnding: missing != nil || ending != nil)

@@ -23,10 +23,12 @@ struct WatchOutput {
     var nextMessage: ContinuousClock.Instant { written + (unsentEnd == nil ? interval : ContenderPacing.delay) }
 
     /// Makes room for another change by writing the message, if it has this size.
-    mutating func write(ifAbove byteCount: Int, history: UInt64) async throws(GRPCStatus) {
-        guard message.byteCount > byteCount, let unsentEnd else { return }
+    /// - Returns: whether it has done so, which may have taken any time.
+    mutating func write(ifAbove byteCount: Int, history: UInt64) async throws(GRPCStatus) -> Bool {
+        guard message.byteCount > byteCount, let unsentEnd else { return false }
         try await write(upTo: unsentEnd, history: history)
         try await CallTurn.take()
+        return true
     }
 
     mutating func append(_ change: FeedChange, history: UInt64, withTags: Bool, content: ByteBuffer?) throws(GRPCStatus) {

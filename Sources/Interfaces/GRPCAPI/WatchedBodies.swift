@@ -1,4 +1,3 @@
-import AccessPolicy
 import Authorization
 import Engines
 import GRPCServer
@@ -26,7 +25,7 @@ final class WatchedBodies: Sendable {
         /// The encoded field, once a watcher has had the right to it. It is empty if the body cannot be decrypted.
         fileprivate let content = Mutex<ByteBuffer?>(nil)
 
-        init(index: UInt64, object: SmallObject? = nil, isRevised: Bool = false) {
+        init(index: UInt64, object: SmallObject?, isRevised: Bool) {
             (self.index, self.object, self.isRevised) = (index, object, isRevised)
         }
 
@@ -45,6 +44,7 @@ final class WatchedBodies: Sendable {
         /// The keys of `versions`, oldest first.
         var order = CircularBuffer<Key>()
         var byteCount = 0
+        var watcherCount = 0
         /// What is being done, and who waits for it.
         var running: [Work: [CheckedContinuation<Bool, Never>]] = [:]
     }
@@ -53,6 +53,19 @@ final class WatchedBodies: Sendable {
     private static let byteCountMax = 8 << 20
 
     private let state = Mutex(State())
+
+    func addWatcher() { state.withLock { $0.watcherCount += 1 } }
+
+    /// Nothing else would push the last versions out, some of which are decrypted.
+    func removeWatcher() {
+        state.withLock { state in
+            state.watcherCount -= 1
+            guard state.watcherCount == 0 else { return }
+            state.versions = [:]
+            state.order = CircularBuffer<Key>()
+            state.byteCount = 0
+        }
+    }
 
     /// The versions of as many of the first changes as are known and fit a message; nil if there is none.
     fileprivate func known(_ changes: ArraySlice<FeedChange>, history: UInt64, since index: UInt64, byteCountMax: Int)
@@ -107,6 +120,9 @@ final class WatchedBodies: Sendable {
 }
 
 extension MetadataService {
+    /// Of the newest state that is here. Unlike `appliedIndex`, it also rises on a single node.
+    var stateIndex: UInt64 { coordinator.engine.publication.appliedIndex ?? 0 }
+
     /// More changes than this are looked up on the read threads, even if the store has them in memory.
     private static var quickLookupCountMax: Int { 32 }
 
@@ -130,7 +146,9 @@ extension MetadataService {
         let read = { @Sendable (reader: EngineReader) throws(MetadataReadError) -> [WatchedBodies.Version] in
             var (versions, byteCount) = ([WatchedBodies.Version](), 0)
             for change in changes where byteCount < byteCountMax {
-                let version = try reader.version(madeBy: change.listed.record)
+                let made = try reader.version(madeBy: change.listed.record, orRevised: true)
+                let version = WatchedBodies.Version(
+                    index: reader.view.applied.index, object: made?.object, isRevised: made?.isRevised ?? false)
                 versions.append(version)
                 byteCount += version.contentByteCount
             }
@@ -148,7 +166,11 @@ extension MetadataService {
         of version: WatchedBodies.Version, key: [UInt8], watchedBy watch: ClientRequest
     ) async throws(GRPCStatus) -> ByteBuffer? {
         guard version.object?.bytes != nil else { return nil }
-        if watch.isDecidedByPolicies, try await !mayRead(version, key: key, watchedBy: watch) { return nil }
+        if watch.isDecidedByPolicies, let info = version.object?.info {
+            do throws(S3Error) {
+                guard try await mayRead(info, key: key, listedBy: watch) else { return nil }
+            } catch { throw GRPCStatus(error) }
+        }
         return try await watchedBodies.share(.encoding(ObjectIdentifier(version))) {
             version.content.withLock { $0 }
         } make: { () async throws(GRPCStatus) in
@@ -159,43 +181,6 @@ extension MetadataService {
             let bytes = try content.map(WatchMessage.encode) ?? ByteBuffer()
             version.content.withLock { $0 = bytes }
             return bytes
-        }
-    }
-
-    private func mayRead(
-        _ version: WatchedBodies.Version, key: [UInt8], watchedBy watch: ClientRequest
-    ) async throws(GRPCStatus) -> Bool {
-        guard let info = version.object?.info else { return false }
-        var request = watch
-        (request.operation, request.key, request.options) = (.getObject, key, [:])
-        request.versionText = info.isLatest ? nil : info.versionID.text
-        let action: Action = info.isLatest ? .getObject : .getObjectVersion
-        do throws(S3Error) {
-            guard request.isCostlyToDecide else { return try access.allows(action, on: info, by: request) }
-            return try await access.deciding(for: request) { [access, request] () throws(S3Error) in
-                try access.allows(action, on: info, by: request)
-            }
-        } catch { throw GRPCStatus(error) }
-    }
-}
-
-extension EngineReader {
-    fileprivate func version(madeBy change: ChangeRecord) throws(MetadataReadError) -> WatchedBodies.Version {
-        let index = view.applied.index
-        guard change.revision != 0, change.kind != .objectDeleted, change.kind != .deleteMarkerCreated,
-            let bucket = try bucket(named: change.bucket), bucket.id == change.bucketID
-        else { return .init(index: index) }
-        do throws(MetadataReadError) {
-            let version = try metadata.version(of: ObjectKey(validated: change.key), id: change.versionID, in: bucket)
-            let isRevised = version.record.revision != change.revision
-            let hasSameBody = version.record.etag == change.etag && version.record.size == change.size
-            if isRevised, !hasSameBody { return .init(index: index) }
-            return .init(index: index, object: try metadata.smallObject(version, in: bucket), isRevised: isRevised)
-        } catch {
-            guard case .failed(let cause) = error, [.noSuchKey, .noSuchVersion, .deleteMarker].contains(cause.code) else {
-                throw error
-            }
-            return .init(index: index)
         }
     }
 }

@@ -80,7 +80,7 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
         doubtCount = service.coordinator.watchers.doubtCount
         let caller = try await service.newestCaller(context)
         try await engine.awaitNewest()
-        let applied = service.coordinator.engine.publication.appliedIndex ?? 0
+        let applied = service.stateIndex
         let texts = prefixes.map { String(decoding: $0, as: UTF8.self) }
         for name in names {
             if names.count > 1 { await Task.yield() }
@@ -109,7 +109,7 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
             deleted = deleted.filter { admitted[$0]?.right?.bucketOwner.canonicalID != account }
         }
         for id in deleted { requests[id]?.nowMilliseconds = caller.nowMilliseconds }
-        decidedIndex = service.appliedIndex
+        decidedIndex = service.stateIndex
         nextDecision = requests.values.contains(where: \.isDecidedByClock) ? .now + Self.clockCheckInterval : nil
         expiryMilliseconds = requests.values.compactMap(\.expiryMilliseconds).min()
         let scopes = Set(requests.values.filter(\.isDecidedByPolicies).map { $0.right?.scope ?? .all })
@@ -158,12 +158,17 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
             if sight == .withoutTags { withoutTags.insert(change.listed.position) }
         }
         var versions: ArraySlice<WatchedBodies.Version> = []
+        var oldestIndex = max(index, decidedIndex)
         for (place, change) in visible.enumerated() {
-            try await output.write(ifAbove: MetadataService<Engine>.fullMessageByteCount, history: page.history)
+            if try await output.write(ifAbove: MetadataService<Engine>.fullMessageByteCount, history: page.history) {
+                // While the client was reading, versions may have been deleted or given other tags.
+                versions = []
+                oldestIndex = max(oldestIndex, service.stateIndex)
+            }
             if withBodies, versions.isEmpty {
                 versions = try await service.versions(
                     madeBy: visible[place...], history: page.history,
-                    sharedSince: page.isShared ? max(index, decidedIndex) : nil)[...]
+                    sharedSince: page.isShared ? oldestIndex : nil)[...]
             }
             var content: ByteBuffer?
             // With `kinds`, the watcher may not be told of the later change, so a later revision with the same body counts too.
