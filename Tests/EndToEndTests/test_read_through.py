@@ -70,6 +70,15 @@ def test_deleting_a_prefix_hides_the_objects_at_the_source(switch, own_server):
     assert {change["key"] for change in changes if "key" in change} == {"a/new"}, "nothing was copied first"
 
 
+def test_deleting_a_prefix_copies_few_versioned_objects_at_once(switch, own_server):
+    s3 = switch("stepped", [(f"a/{number:02}", b"old") for number in range(20)], versioned=True)
+    store = Store(own_server.grpc_address)
+    first = store.DeletePrefix(bucket="stepped", prefix="a/")
+    assert (first.count, first.has_more) == (16, True)
+    assert store.DeletePrefix(bucket="stepped", prefix="a/", start_after=first.next_start_after).count == 4
+    assert names(s3, "stepped") == []
+
+
 def test_a_node_without_the_source_refuses_an_unfinished_bucket_until_it_is_given_up(source, switch, own_server):
     switch("unfinished", [("old", b"old")]).put_object(Bucket="unfinished", Key="new", Body=b"new")
     s3 = without_source(own_server)

@@ -6,6 +6,8 @@ import MetadataState
 package struct PrefixDeletion: Sendable {
     /// The objects of one step, which is one entry of the log.
     package static var countMax: Int { MetadataOperation.batchCountMax }
+    /// For a versioned bucket that is read through, where each object is first copied from the source.
+    static var copiedCountMax: Int { 16 }
 
     package let count: Int
     /// Nil: no further object had the prefix.
@@ -22,13 +24,16 @@ extension ObjectOperations {
     package func deletePrefix(
         _ prefix: [UInt8], after startAfter: [UInt8], _ request: ClientRequest
     ) async throws(S3Error) -> PrefixDeletion {
-        let page = try await firstObjects(PrefixDeletion.countMax, of: prefix, after: startAfter, request)
+        let copies = engine.readsThrough(request.bucket) && engine.bucketAtHand(request.bucket)?.versioning != .unversioned
+        let countMax = copies ? PrefixDeletion.copiedCountMax : PrefixDeletion.countMax
+        let page = try await firstObjects(countMax, of: prefix, after: startAfter, request)
         let keys = page.objects.map(\.key)
         var bucket = try request.bucketReference()
         if request.isDecidedByPolicies {
-            for key in keys {
+            for (place, key) in keys.enumerated() {
                 if Task.isCancelled { throw .clientLeft }
-                _ = try await part(.deleteObject, of: request, on: key.bytes, &bucket)
+                let admitted = try await part(.deleteObject, of: request, on: key.bytes, &bucket)
+                if place == 0, try await access.admitsAll(withPrefix: prefix, like: admitted) { break }
             }
         }
         if !keys.isEmpty {
