@@ -5,11 +5,12 @@ import os
 import re
 import threading
 
+import pytest
 from support.cluster import wait_until
 from test_python_client import connect
 from test_request_ids import ticket_of
 
-from rustfs_metadata import _nodes, _session  # isort: skip  (support.rpc has found it)
+from rustfs_metadata import Unavailable, _nodes, _session  # isort: skip  (support.rpc has found it)
 
 
 def protected(node):
@@ -71,3 +72,13 @@ def test_slots_are_used_again_and_a_forked_child_needs_its_own_session(monkeypat
     assert session.is_usable
     monkeypatch.setattr(os, "getpid", lambda: -1)
     assert not session.is_usable
+
+
+def test_a_client_changes_to_request_ids_when_its_cluster_has_lost_sessions(own_cluster):
+    (node,) = own_cluster(1, replication={"cluster_version_max": 14}).start().nodes
+    with connect(node) as client:
+        client.create_bucket("old")
+        client._nodes._session = _session.Session(5)
+        with pytest.raises(Unavailable):
+            client.put_object("old", "k", b"", timeout=2)
+        client.put_object("old", "k", b"", if_absent=True)

@@ -122,3 +122,22 @@ def test_a_retry_in_a_session_cannot_get_a_read_under_the_name_of_another_key(se
 
     Store(server.grpc_address).PutObject(object={"bucket": bucket, "key": "secret"}, data=b"secret")
     assert [read("secret", None), read("secret", 1), read("public", 2)] == [b"secret", b"secret", b""]
+
+
+def test_a_node_without_sessions_does_not_invite_a_write_under_another_name(own_cluster):
+    (node,) = own_cluster(1, replication={"cluster_version_max": 14}).start().nodes
+    for number, status in [(None, "UNAVAILABLE"), (1, "UNKNOWN")]:
+        caller = attempt(node, "old", number, ticket=5)
+        assert failure(lambda caller=caller: caller.CreateBucket(bucket="old"))[:2] == (status, "ServiceUnavailable")
+
+
+def test_a_refusal_by_the_log_takes_no_second_entry(own_cluster):
+    (node,) = own_cluster(1).start().nodes
+    ticket, store = ticket_of(node), Store(node.grpc_address)
+    before = store.CreateBucket(bucket="once").applied_index
+    put = {"object": {"bucket": "once", "key": "missing", "conditions": {"if_match": ["*"]}}}
+    for number in range(20):
+        caller = attempt(node, f"refused {number}", ticket=ticket)
+        assert failure(lambda caller=caller: caller.PutObject(**put))[1] == "NoSuchKey"
+        assert failure(lambda caller=caller: caller.Commit(operations=[{"put": put}]))[1] == "NoSuchKey"
+    assert store.CreateBucket(bucket="later").applied_index - before < 55

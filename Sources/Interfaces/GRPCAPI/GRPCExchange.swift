@@ -1,5 +1,6 @@
 import Authorization
 import Engines
+import Fairness
 import GRPCServer
 import MetadataState
 import NIOCore
@@ -7,7 +8,7 @@ import RequestLog
 import SharedOperations
 import SwiftProtobuf
 
-/// One unary call, from its decoded message to its response. `Stages` leads it from step to step.
+/// One unary call or upload, from its decoded message to its response. `Stages` leads it from step to step.
 ///
 /// `@unchecked Sendable`: a call takes one step at a time, and each hands over to the next through a task or the event loop.
 final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable {
@@ -17,6 +18,8 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
         case get(RPCGetObjectRequest)
         /// See `UnaryCall`.
         case other(byteCount: UInt64, @Sendable (Caller) throws(S3Error) -> ClientRequest)
+        /// A write whose task says what it asks for: a transaction has many requests, and a retry may need none. See `once`.
+        case write(byteCount: UInt64, work: TimedWork?, @Sendable (Caller) throws(S3Error) -> RequestAttempt?)
     }
 
     enum Reply {
@@ -33,6 +36,8 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
     var progress = RequestProgress()
     /// Nil until the call is authenticated.
     private var request: ClientRequest?
+    /// Takes the place of `request` for `Call.write`.
+    private var writer: Caller?
 
     init(_ call: consuming Call, _ context: GRPCContext, of service: MetadataService<Engine>) {
         self.call = call
@@ -46,6 +51,11 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
     private func withRequest<Value, Failure>(_ body: (inout ClientRequest) throws(Failure) -> Value) throws(Failure) -> Value {
         guard let value = try request?.lend(to: body) else { preconditionFailure("a call is authenticated first") }
         return value
+    }
+
+    private var authenticatedWriter: Caller {
+        guard let writer else { preconditionFailure("a call is authenticated first") }
+        return writer
     }
 
     // MARK: Authenticate, reserve and admit
@@ -62,6 +72,9 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
             request = caller.request(.getObject, bucket: message.bucket, key: message.key)
             try withRequest { request throws(S3Error) in try service.describe(message, by: caller, in: &request) }
         case .other(_, let describe): request = try describe(caller)
+        case .write(_, _, let attempt):
+            caller.attempt = try attempt(caller)
+            writer = caller
         }
     }
 
@@ -71,19 +84,22 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
     func awaitMemory(then resume: @escaping @Sendable (Bool) -> Void) { resume(true) }
 
     var load: RequestLoad {
-        let byteCount: UInt64 =
-            switch call {
-            case .put(let message, _): UInt64(message.data.count)
-            case .get: 0
-            case .other(let byteCount, _): byteCount
-            }
+        let byteCount: UInt64
+        switch call {
+        case .put(let message, _): byteCount = UInt64(message.data.count)
+        case .get: byteCount = 0
+        case .other(let count, _): byteCount = count
+        case .write(let count, let work, _):
+            return RequestLoad(tenant: authenticatedWriter.identity.tenant(), byteCount: count, work: work)
+        }
         return withRequest { RequestLoad($0, byteCount: byteCount) }
     }
 
     // MARK: Authorize
 
     func authorize() -> Bool {
-        withRequest { request in
+        if case .write = call { return false }
+        return withRequest { request in
             guard let right = service.access.rightAtHand(of: request) else { return false }
             request.admit(right)
             return true
@@ -107,7 +123,7 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
                     guard let (info, bytes) = found else { return performInTask() }
                     context.note(version: info.versionID)
                     return .response(GRPCEncodedMessage(info, bytes, bucket: request.bucket, key: request.key))
-                case .other: return performInTask()
+                case .other, .write: return performInTask()
                 }
             }
         } catch { return fail(error) }
@@ -132,7 +148,11 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
             if written.isEventual { withRequest { $0.noteEventualWrite() } }
             context.note(version: written.versionID)
             return .response(GRPCEncodedMessage(written, appliedIndex: service.appliedIndex))
-        case .failure(let error): return fail(withRequest { S3Error(error, for: $0) })
+        case .failure(let error):
+            var refusal = withRequest { S3Error(error, for: $0) }
+            // A bucket that is read through can refuse a write before the log sees it.
+            refusal.rulesOutDuplicate = error.code != .repeatedRequest && !service.engine.readsThrough(put.bucket.name)
+            return fail(refusal)
         }
     }
 
@@ -146,7 +166,7 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
                 return performInTask()
             }
             let error = service.access.disclosing(error, to: request)
-            return request.attempt == nil ? .refusal(error) : .task(after: error)
+            return request.attempt?.mayBeDuplicate(after: error) == true ? .task(after: error) : .refusal(error)
         }
     }
 
@@ -187,7 +207,7 @@ extension GRPCExchange {
                         })
                 case .get(let message):
                     try context.encode(try await finish { request throws(S3Error) in try await service.get(message, request) })
-                case .other: preconditionFailure("the call has begun in a task")
+                case .other, .write: preconditionFailure("the call has begun in a task")
                 }
             }
         }
@@ -195,6 +215,22 @@ extension GRPCExchange {
 
     /// Takes any other call through the stages, in its task.
     func response<Response>(to call: UnaryCall<Response>) async throws(GRPCStatus) -> Response {
+        do throws(S3Error) { try await passGate() } catch { throw GRPCStatus(error) }
+        if isAbandoned { throw .cancelled }
+        return try await finish(replay: call.replay, call.later)
+    }
+
+    /// Takes a `Call.write` through the gate, in its task.
+    func admittedWriter() async throws(S3Error) -> Caller {
+        try await passGate()
+        if isAbandoned { throw .clientLeft }
+        return authenticatedWriter
+    }
+
+    /// An audited call goes on when its client leaves, so that its line can say what became of it.
+    private var isAbandoned: Bool { Task.isCancelled && !context.notes.withFacts({ $0.isAudited }) }
+
+    private func passGate() async throws(S3Error) {
         var reply = service.stages.begin(self)
         while case .wait(let wait) = reply {
             let outcome = await withCheckedContinuation { caller in
@@ -202,10 +238,7 @@ extension GRPCExchange {
             }
             reply = service.stages.resume(self, after: outcome)
         }
-        if case .refusal(let error) = reply { throw GRPCStatus(error) }
-        // An audited call goes on when its client leaves, so that its line can say what became of it.
-        if Task.isCancelled, !context.notes.withFacts({ $0.isAudited }) { throw .cancelled }
-        return try await finish(replay: call.replay, call.later)
+        if case .refusal(let error) = reply { throw error }
     }
 
     /// The last stages in a task. A write that fails may be a duplicate, whose original has the response.

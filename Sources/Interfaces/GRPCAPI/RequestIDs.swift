@@ -5,11 +5,13 @@ import Fairness
 import GRPCServer
 import MetadataState
 import Metrics
+import SharedOperations
 import SwiftProtobuf
 
 /// Makes a write with a request id or in a session take effect once, at whichever nodes its client retries it. See `RequestRecord`.
 extension MetadataService {
-    /// Authenticates the caller and makes the write, unless an earlier attempt has made it.
+    /// Takes a write through the stages in the current task, unless an earlier attempt has made it. Its fences count as its work
+    /// at the gate.
     /// - Parameters:
     ///   - message: the request, or the first message of a stream.
     ///   - byteCount: the size by which the gate weighs the call.
@@ -21,24 +23,25 @@ extension MetadataService {
         replay: ([MetadataReply]) async throws(S3Error) -> Response,
         _ write: (Caller) async throws(S3Error) -> Response
     ) async throws(S3Error) -> Response {
-        func writeThroughGate(_ caller: Caller) async throws(S3Error) -> Response {
-            try await authority.throughGate(
-                of: caller.identity.tenant(), byteCount: byteCount, work: work, on: context.peer.eventLoop
-            ) {
-                () async throws(S3Error) -> Response in try await write(caller)
-            }
+        let id = try requestID(context)
+        let isRetry = (id?.number ?? 0) > 0
+        let makeAttempt: @Sendable (Caller) throws(S3Error) -> RequestAttempt? = { caller throws(S3Error) in
+            try id?.attempt(at: message, by: caller)
         }
-        guard let id = try requestID(context) else { return try await writeThroughGate(try await newestCaller(context)) }
-        var caller: Caller
+        let exchange = GRPCExchange<Engine>(.write(byteCount: byteCount, work: work, makeAttempt), context, of: self)
+        defer { exchange.progress.leaveGate(isTimed: false) }
+        let caller: Caller
         var replies: [MetadataReply]?
         do throws(S3Error) {
-            caller = try await newestCaller(context)
-            let attempt = try id.attempt(at: message, by: caller)
-            caller.attempt = attempt
-            if id.number > 0 { replies = try await fence(before: attempt, by: caller) }
-        } catch { throw id.number > 0 ? error.doubtingEarlierAttempts : error }
+            caller = try await exchange.admittedWriter()
+            if isRetry, let attempt = caller.attempt { replies = try await fence(before: attempt, by: caller) }
+        } catch { throw isRetry ? error.doubtingEarlierAttempts : error }
         if let replies { return try await replay(replies) }
-        do throws(S3Error) { return try await writeThroughGate(caller) } catch {
+        do throws(S3Error) {
+            let response = try await write(caller)
+            exchange.progress.leaveGate(isTimed: !isRetry)
+            return response
+        } catch {
             return try await replay(try await recordedReplies(to: caller.attempt, after: error))
         }
     }
@@ -56,9 +59,10 @@ extension MetadataService {
     func requestID(_ context: GRPCContext) throws(S3Error) -> RequestID? {
         guard let id = try RequestID(context) else { return nil }
         if case .session = id.name, !engine.runs(.safeDefaults) {
-            // The client of a first attempt can change to a request id. A retry needs another node.
-            throw id.number == 0
-                ? S3Error(EngineError.expiredTicket) : S3Error(EngineError.olderMembers).doubtingEarlierAttempts
+            // With `SessionExpired`, the client would send the write under another name, although a proxy may have sent this
+            // attempt to another node, too.
+            let refusal = S3Error(EngineError.olderMembers)
+            throw id.number == 0 ? refusal : refusal.doubtingEarlierAttempts
         }
         return id
     }
@@ -81,8 +85,7 @@ extension MetadataService {
     /// A duplicate can fail in many ways before it reaches the log, for example because the original has removed its bucket.
     /// - Throws: the error, unless the request is a duplicate.
     func recordedReplies(to attempt: RequestAttempt?, after error: S3Error) async throws(S3Error) -> [MetadataReply] {
-        if attempt?.isFirstInSession == true, !error.mayAnswerDuplicate { throw error }
-        guard !error.isOutcomeUnknown, !error.isUnknownCredential, let replies = try await recordedReplies(to: attempt) else {
+        guard attempt?.mayBeDuplicate(after: error) == true, let replies = try await recordedReplies(to: attempt) else {
             throw error
         }
         return replies
@@ -92,9 +95,8 @@ extension MetadataService {
     func recordedReplies(to attempt: RequestAttempt?) async throws(S3Error) -> [MetadataReply]? {
         guard let attempt else { return nil }
         let token = attempt.token
-        // Only a proxy duplicates such an attempt. That is so rare that a failure here is no reason to doubt the call's own error.
-        if attempt.isFirstInSession { try? await engine.write(FenceRequest(attempt: attempt)) }
         do throws(EngineError) {
+            if attempt.isFirstInSession { try await engine.write(FenceRequest(attempt: attempt)) }
             // Failed conditions are common, and should not cost a round trip to the leader.
             let isKnown = try await coordinator.engine.scan(.eventual) { reader throws(MetadataReadError) in
                 guard let record = try reader.metadata.request(token) else { return false }
@@ -124,11 +126,8 @@ struct RequestID {
 
     init?(_ context: GRPCContext) throws(S3Error) {
         let headers = context.headers
-        let attempt = headers.first(name: "x-rustfs-attempt")
-        switch (
-            headers.first(name: "x-rustfs-request-id"), headers.first(name: "x-rustfs-session"),
-            headers.first(name: "x-rustfs-call")
-        ) {
+        let attempt = headers.attempt
+        switch (headers.requestID, headers.session, headers.sessionCall) {
         case (nil, let session?, let call?): name = .session(try SessionCall(session: session, call: call))
         case (let text?, nil, nil):
             guard (1...Self.byteCountMax).contains(text.utf8.count) else {
@@ -201,6 +200,12 @@ struct RequestID {
 extension RequestAttempt {
     /// Its result is in the state machine's pages, and takes a log entry to look up.
     fileprivate var isFirstInSession: Bool { isInSession && number == 0 }
+
+    /// Whether it is worth looking for another attempt that has succeeded, once this one has failed.
+    func mayBeDuplicate(after error: S3Error) -> Bool {
+        if error.isOutcomeUnknown || error.isUnknownCredential { return false }
+        return !isFirstInSession || error.mayAnswerDuplicate && !error.rulesOutDuplicate
+    }
 }
 
 extension Caller {

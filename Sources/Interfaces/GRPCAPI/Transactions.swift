@@ -125,7 +125,9 @@ extension MetadataService {
             place = origins[change].place
             let request = steps[origins[change].place].request
             if origins[change].isGuard { throw .accessChanged }
-            throw access.disclosing(S3Error(error, for: request), to: request)
+            var refusal = access.disclosing(S3Error(error, for: request), to: request)
+            refusal.rulesOutDuplicate = true
+            throw refusal
         }
     }
 

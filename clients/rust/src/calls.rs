@@ -169,6 +169,10 @@ impl Client {
                 break error;
             }
         };
+        if error.code() == "ServiceUnavailable" && attempts.slot.is_some() {
+            // The cluster may have been rebuilt at a version without sessions, so the next write asks.
+            self.nodes().session = None;
+        }
         Err(doubt.filter(|_| !error.is_verdict()).map_or(error, |(doubt, _)| doubt))
     }
 }

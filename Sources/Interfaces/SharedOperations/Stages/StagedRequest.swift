@@ -87,6 +87,10 @@ package struct RequestLoad: Sendable {
     package init(_ request: borrowing ClientRequest, byteCount: UInt64) {
         (tenant, self.byteCount, work) = (request.tenant, byteCount, request.timedWork(byteCount: byteCount))
     }
+
+    package init(tenant: Tenant, byteCount: UInt64, work: TimedWork?) {
+        (self.tenant, self.byteCount, self.work) = (tenant, byteCount, work)
+    }
 }
 
 /// What a request can wait for without a task.

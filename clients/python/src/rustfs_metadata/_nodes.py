@@ -158,6 +158,9 @@ class Nodes:
             with slot:
                 return self.ask(attempt, timeout, may_repeat)
         except Exception as error:
+            if in_session and isinstance(error, Unavailable) and error.code == "ServiceUnavailable":
+                # The cluster may have been rebuilt at a version without sessions, so the next write asks.
+                self._session.end()
             if doubt is None or error is doubt or isinstance(error, _VERDICTS):
                 raise
             raise doubt from error
