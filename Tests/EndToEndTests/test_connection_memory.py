@@ -131,7 +131,7 @@ def test_a_frame_may_have_only_a_few_settings(start):
         connection.ping()
         connection.send(settings(range(100, 165)) + frame(PING, 0, 0, bytes(8)))
         enhance_your_calm = 11
-        assert int.from_bytes(connection.expect(GOAWAY, 0, 0)[4:]) == enhance_your_calm
+        assert int.from_bytes(connection.expect(GOAWAY, 0, 0)[4:8]) == enhance_your_calm
 
 
 def test_a_long_message_behind_another_has_its_own_room(start):

@@ -60,6 +60,7 @@ def test_a_locked_version_is_hidden_once_and_stays(store, s3, bucket):
     assert [store.DeletePrefix(bucket=bucket, prefix="a/").count for _ in range(2)] == [1, 0]
     assert len(s3.list_object_versions(Bucket=bucket)["DeleteMarkers"]) == 1
     assert store.GetObject(bucket=bucket, key="a/1", version_id=locked["VersionId"]).data == b"kept"
+    s3.delete_object(Bucket=bucket, Key="a/1", VersionId=locked["VersionId"], BypassGovernanceRetention=True)
 
 
 def test_watchers_see_each_deletion_and_a_lease_lets_go(store, bucket):

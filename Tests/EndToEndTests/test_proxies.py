@@ -74,7 +74,7 @@ def test_grpc_calls_and_streams_pass_through_nginx(nginx, bucket):
         assert failure(lambda: stranger.GetObject(bucket=bucket, key="small"))[0] == "UNAUTHENTICATED"
         assert store.GetObject(bucket=bucket, key="small").data == b"%d" % number
     assert failure(lambda: store.GetObject(bucket=bucket, key="absent"))[:2] == ("NOT_FOUND", "NoSuchKey")
-    assert next(change for response in watch for change in response.changes).key == "small"
+    assert next(change for response in watch for change in response.changes if change.key).key == "small"
     watch.cancel()
 
     pieces = [os.urandom(256 << 10) for _ in range(48)]
