@@ -43,6 +43,12 @@ def test_attributes_have_the_limits_of_s3(server, s3, bucket, write):
     assert s3.head_object(Bucket=bucket, Key="k")["Metadata"] == {"name": "1,2"}
 
 
+def test_an_upload_says_that_a_later_message_is_too_long(server, s3, bucket):
+    stream = iter([messages.UploadObjectRequest(object={"bucket": bucket, "key": "k"}), messages.UploadObjectRequest(data=bytes(15 << 20))])
+    assert failure(lambda: Store(server.grpc_address).UploadObject(stream=stream))[:2] == ("INVALID_ARGUMENT", "InvalidArgument")
+    assert s3.list_objects_v2(Bucket=bucket)["KeyCount"] == 0
+
+
 @pytest.mark.parametrize("size", [10, 300_000])
 def test_an_upload_with_a_second_header_stores_nothing(server, s3, bucket, size):
     header = messages.UploadObjectRequest(object={"bucket": bucket, "key": "k"})

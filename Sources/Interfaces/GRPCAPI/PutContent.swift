@@ -22,8 +22,9 @@ struct PutContent: Sendable {
 
     private init(inline message: RPCPutObjectRequest) throws(S3Error) {
         guard message.data.count <= VersionBody.inlineByteCountMax else {
-            throw .entityTooLarge(
-                proposed: UInt64(message.data.count), byteCountMax: UInt64(VersionBody.inlineByteCountMax))
+            throw S3Error(
+                "EntityTooLarge", .badRequest,
+                "A body in PutObject or Commit may have at most 128 KiB. Use UploadObject for a larger one.")
         }
         let bytes = ByteBuffer(bytes: message.data)
         var hasher = ContentHasher(md5: true, checksum: .crc64nvme)

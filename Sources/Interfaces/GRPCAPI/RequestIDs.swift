@@ -219,7 +219,9 @@ extension Caller {
 
 extension S3Error {
     static var reusedRequestID: S3Error {
-        S3Error("IdempotencyParameterMismatch", .badRequest, "The request id was already used for a different request.")
+        S3Error(
+            "IdempotencyParameterMismatch", .badRequest,
+            "The request id, or the slot and sequence number, was already used for a different request.")
     }
 
     /// The write has been made, so its client must not take this for a refusal.

@@ -34,7 +34,9 @@ extension MetadataService {
             place = nil
             let turn = await turnToAnswer(made.replies, context)
             defer { turn?.end() }
-            do throws(S3Error) { return try await response(to: message, made, context) } catch { throw error.afterWriting }
+            do throws(S3Error) { return try await response(to: message, made, context) } catch {
+                throw error == .reusedRequestID ? error : error.afterWriting
+            }
         } catch {
             throw GRPCStatus(error, operation: place)
         }

@@ -145,7 +145,10 @@ struct UploadedBody<Request: Message>: S3BodyStream {
         var rest = shared.state.withLock { $0.rest.take() }
         if rest == nil {
             let message: Request?
-            do throws(GRPCStatus) { message = try await messages.next() } catch { throw .bodyIncomplete }
+            do throws(GRPCStatus) { message = try await messages.next() } catch {
+                let isRefused = error.code == .resourceExhausted || error.code == .invalidArgument
+                throw isRefused ? .invalid(error.message) : .bodyIncomplete
+            }
             guard let message else { return nil }
             rest = data(message)
         }
