@@ -75,7 +75,7 @@ import Testing
                 ("change with a revision", [UInt64(ChangeRecord.revisedLayoutVersion)]),
                 ("change sequenced by its revision", [UInt64(ChangeRecord.sequencedLayoutVersion)]),
                 ("change with former rules", [UInt64(ChangeRecord.rulesLayoutVersion)]),
-                ("page of changes", [UInt64(ChangePage.layoutVersion)]),
+                ("page of changes", [UInt64(StoredChanges.layoutVersion)]),
             ]),
         Table(header: ["field", "offset", "bytes"], rows: versionFields),
         Table(

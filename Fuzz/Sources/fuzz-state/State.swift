@@ -50,7 +50,7 @@ private func checkRecords(_ input: [UInt8]) {
     check(input, BucketTagsRecord.decode) { $0.encode() }
     check(input, ChangeHistory.decode) { $0.encode() }
     check(input, ChangeRecord.decode) { $0.encode() }
-    _ = try? ChangePage.decode(input.span.bytes, endingAt: CommitPosition(index: 1, offset: 0))
+    _ = try? StoredChanges.decode(input.span.bytes, endingAt: CommitPosition(index: 1, offset: 0))
     check(input, CompletedRecord.decode) { $0.encode() }
     check(input, CursorRecord.decode) { $0.encode() }
     check(input, FormatRecord.decode) { $0.encode() }

@@ -27,7 +27,7 @@ package struct ApplyRules: Hashable, Sendable {
     /// The body of a single change is not deleted when too few members hold it, so it can be offered again.
     package var keepsBodyOfRefusedChange: Bool { version >= 2 }
     package var keepsChangeFeed: Bool { version >= 6 }
-    /// Several changes of the feed can share a `ChangePage`.
+    /// Several changes of the feed can share a `StoredChanges`.
     package var pagesChanges: Bool { hasSafeDefaults }
     /// As `keepsBodyOfRefusedChange`, for batches and transactions.
     package var keepsBodiesOfRefusedBatch: Bool { version >= 13 }

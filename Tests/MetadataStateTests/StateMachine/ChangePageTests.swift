@@ -60,7 +60,7 @@ struct ChangePageTests {
         }
         let (all, sizes) = (try single.changes(), try Self.stored(paged).map(\.value.count))
         try #require(all.count == 201)
-        #expect(sizes.count < 100 && sizes.allSatisfy { $0 < ChangePage.fullByteCount + 200 })
+        #expect(sizes.count < 100 && sizes.allSatisfy { $0 < StoredChanges.fullByteCount + 200 })
         for (place, change) in all.enumerated() {
             let request = ListChanges(after: change.position, maxChanges: 2)
             let page = try paged.reader.changes(request, upTo: paged.index)
@@ -121,7 +121,7 @@ struct ChangePageTests {
         switch damage {
         case .truncated: page.removeLast()
         case .lengthened: page.append(0)
-        case .empty: page = [ChangePage.layoutVersion]
+        case .empty: page = [StoredChanges.layoutVersion]
         case .disordered: page[1 + 8] = 1
         case .beyondKey: page[1] += 1
         case .lastChangeLost: page.removeLast(changeByteCount)
@@ -132,6 +132,6 @@ struct ChangePageTests {
         #expect(throws: MetadataReadError.self) { try harness.changes() }
         #expect(throws: MetadataStoreFailure.self) { try harness.reload() }
         let problems = try StateChecker.check(harness.store.makeSnapshot()).problems
-        #expect(problems.count == 1 && problems[0].contains("ChangePage"), "\(problems)")
+        #expect(problems.count == 1 && problems[0].contains("StoredChanges"), "\(problems)")
     }
 }

@@ -6,7 +6,7 @@ struct ChangeCursor<Reader: KeyValueReader> {
     /// A trim can fall inside a page, which then still holds changes before this position.
     private let start: CommitPosition
     /// The change under the cursor, and the last position of its page.
-    private var place: (slot: ChangePage.Slot, last: CommitPosition)?
+    private var place: (slot: StoredChanges.Slot, last: CommitPosition)?
 
     /// Stands on the first change at or after `start`, and never moves before it.
     init(_ metadata: MetadataReader<Reader>, from start: CommitPosition) throws(MetadataReadError) {
@@ -59,10 +59,10 @@ struct ChangeCursor<Reader: KeyValueReader> {
     }
 
     private mutating func move(
-        from position: CommitPosition, after previous: ChangePage.Slot?, inPageEndingAt last: CommitPosition
+        from position: CommitPosition, after previous: StoredChanges.Slot?, inPageEndingAt last: CommitPosition
     ) throws(MetadataReadError) {
         let slot = try pages.decodeValue { value throws(RecordDamage) in
-            try ChangePage.slot(from: position, after: previous, in: value, endingAt: last)
+            try StoredChanges.slot(from: position, after: previous, in: value, endingAt: last)
         }
         place = (slot, last)
     }

@@ -81,7 +81,7 @@ struct DigestingTransaction<Transaction: KeyValueTransaction> {
     mutating func countDeferredWrite() { writeCount += 1 }
 
     /// Writes the page's changes, and empties it.
-    func flush(_ page: inout ChangePage) {
+    func flush(_ page: inout StoredChanges) {
         unsafe page.flush { unsafe transaction.put(copying: $0, for: KeySchema.change($1), in: KeySchema.changes) }
     }
 

@@ -7,7 +7,7 @@ struct FeedState {
     /// Of all records of the history, those included that have gone.
     var byteCount: UInt64 = 0
     /// The changes of the batch in progress that its transaction does not have yet. They are rolled back with the state machine.
-    var page = ChangePage()
+    var page = StoredChanges()
 
     init() {}
 
@@ -26,7 +26,7 @@ struct FeedState {
             let last = cursor.withKey { KeySchema.changePosition(in: $0) }
             end = cursor.withValue { value in
                 guard let last else { return .failure(.malformedChangeKey) }
-                return Result { () throws(RecordDamage) in try ChangePage.byteCount(through: value, endingAt: last) }
+                return Result { () throws(RecordDamage) in try StoredChanges.byteCount(through: value, endingAt: last) }
             }
         } catch { throw .store(error) }
         do { byteCount = try end.get() } catch { throw .damaged(error) }

@@ -203,7 +203,7 @@ extension StateChecker {
             (checker, key, value) throws(MetadataStoreFailure) in
             do throws(RecordDamage) {
                 guard let last = KeySchema.changePosition(in: unsafe key.span.bytes) else { throw .malformedChangeKey }
-                for change in try ChangePage.decode(unsafe value.span.bytes, endingAt: last) {
+                for change in try StoredChanges.decode(unsafe value.span.bytes, endingAt: last) {
                     if let previous, previous.position >= change.position {
                         checker.report.add("changes \(Self.hex(key)): it overlaps the page before it")
                     } else if history == nil || previous != nil && previous?.end != change.record.precedingByteCount {

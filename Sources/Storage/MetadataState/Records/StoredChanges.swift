@@ -4,7 +4,7 @@
 /// position, and deleting the keys before a position removes no change that follows it. A lone change is stored as its bare record.
 ///
 /// Members apply the log in different batches, so their pages differ. Nothing may depend on where a page ends.
-package struct ChangePage {
+package struct StoredChanges {
     /// It shares its numbers with `ChangeRecord`, whose values have the same keys.
     package static let layoutVersion: UInt8 = 5
 
@@ -53,7 +53,7 @@ package struct ChangePage {
 
 // MARK: Reading
 
-extension ChangePage {
+extension StoredChanges {
     package typealias Change = (position: CommitPosition, record: ChangeRecord, byteCount: Int)
 
     /// Where a change lies in a stored value.
@@ -77,15 +77,15 @@ extension ChangePage {
         guard value.byteCount > 0, value.byte(at: 0) == layoutVersion else {
             return Slot(position: last, record: 0..<value.byteCount)
         }
-        var reader = RecordReader("ChangePage")
+        var reader = RecordReader("StoredChanges")
         _ = try reader.skip(previous?.record.upperBound ?? 1, value)
         var passed = previous?.position
         while true {
             let found = CommitPosition(index: try reader.readUInt64(value), offset: try reader.readUInt32(value))
             let start = try reader.skip(Int(try reader.readUInt32(value)), value)
-            if let passed, found <= passed { throw RecordDamage("ChangePage", "its changes are out of order") }
+            if let passed, found <= passed { throw RecordDamage("StoredChanges", "its changes are out of order") }
             guard reader.offset == value.byteCount ? found == last : found < last else {
-                throw RecordDamage("ChangePage", "it does not end at the position in its key")
+                throw RecordDamage("StoredChanges", "it does not end at the position in its key")
             }
             if found >= position { return Slot(position: found, record: start..<reader.offset) }
             passed = found
@@ -112,5 +112,5 @@ extension ChangePage {
 }
 
 extension RecordDamage {
-    static var malformedChangeKey: RecordDamage { RecordDamage("ChangePage", "its key is malformed") }
+    static var malformedChangeKey: RecordDamage { RecordDamage("StoredChanges", "its key is malformed") }
 }

@@ -1,0 +1,1 @@
+../../../Sources/Storage/MetadataState/ApplyRules.swift
