@@ -92,3 +92,22 @@ def test_a_slow_watcher_does_not_get_a_deleted_body_that_another_has_read(server
     assert next(quick).content.data == b"secret"
     store.DeleteObject(bucket=bucket, key="secret")
     assert not next(change for change in late if change.key == "secret").HasField("content")
+
+
+def test_slow_watchers_of_bodies_leave_memory_for_their_account(server, store, bucket):
+    keys = [f"key/{number:02}" for number in range(20)]
+    for key in keys:
+        store.PutObject(**put(bucket, key, bytes(100_000)))
+    watches = []
+    for _ in range(60):
+        slow = Store(server.grpc_address)
+        slow.channel = grpc.insecure_channel(
+            server.grpc_address, [("grpc.http2.bdp_probe", 0), ("grpc.use_local_subchannel_pool", 1)]
+        )
+        watch = slow.Watch(buckets=[bucket], prefixes=["key/"], with_bodies=True, from_oldest=True, timeout=30)
+        watches.append((slow, changes(itertools.chain([next(watch)], watch))))
+    assert metric(server, 'client_memory_bytes{pool="transfers"}') < len(watches) << 20
+    assert sum(len(page.objects) for page in store.ListObjects(bucket=bucket, with_bodies=True, timeout=10)) == len(keys)
+    for _, watch in watches:
+        told = [(change.key, len(change.content.data)) for change in itertools.islice(watch, len(keys))]
+        assert told == [(key, 100_000) for key in keys]

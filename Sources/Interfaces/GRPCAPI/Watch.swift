@@ -66,8 +66,9 @@ extension MetadataService {
                 }
                 ending = try await watcher.admitToDeleted(&page)
             }
-            let count = try await watcher.tell(page, wokenAt: wake.take()?.index ?? stateIndex, to: &output)
+            let count = try await watcher.tell(&page, wokenAt: wake.take()?.index ?? stateIndex, to: &output)
             page.changes = []
+            KeptMemory.current.get()?.shrink(to: output.byteCount)
             let end = max(page.end, changes.after ?? page.end)
             try await output.reach(end, history: page.history, isEnding: missing != nil || ending != nil)
             (changes.after, changes.history) = (end, page.history)

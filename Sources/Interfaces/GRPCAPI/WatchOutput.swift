@@ -22,13 +22,14 @@ struct WatchOutput {
     /// When a message is due even if there is no further change.
     var nextMessage: ContinuousClock.Instant { written + (unsentEnd == nil ? interval : ContenderPacing.delay) }
 
-    /// Makes room for another change by writing the message, if it has this size.
-    /// - Returns: whether it has done so, which may have taken any time.
-    mutating func write(ifAbove byteCount: Int, history: UInt64) async throws(GRPCStatus) -> Bool {
-        guard message.byteCount > byteCount, let unsentEnd else { return false }
+    /// Of the changes that are not written yet.
+    var byteCount: Int { message.byteCount }
+
+    /// Makes room for more changes by writing the message, which may take any time.
+    mutating func writeChanges(history: UInt64) async throws(GRPCStatus) {
+        guard let unsentEnd else { return }
         try await write(upTo: unsentEnd, history: history)
         try await CallTurn.take()
-        return true
     }
 
     mutating func append(_ change: FeedChange, history: UInt64, withTags: Bool, content: ByteBuffer?) throws(GRPCStatus) {

@@ -1,6 +1,7 @@
 import Authorization
 import Engines
 import GRPCServer
+import HTTP1Server
 import MetadataState
 import NIOCore
 import SwiftProtobuf
@@ -121,14 +122,13 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
     /// - Returns: the error that ends the watch after a page that was cut. Resuming it would fail in the same way.
     mutating func admitToDeleted(_ page: inout FeedPage) async throws(GRPCStatus) -> S3Error? {
         var checked: Set<BucketID> = []
-        for (count, change) in page.changes.enumerated() {
+        for change in page.changes {
             let (record, id) = (change.listed.record, change.listed.record.bucketID)
             guard deleted.contains(id), var request = requests[id] else { continue }
             if record.mayAffectBucketAccess, change.listed.position.index > knownIndexes[id] ?? 0 { outdated.insert(id) }
             guard !record.key.isEmpty, try sight(of: record) != .nothing else { continue }
             if outdated.contains(id) {
-                page.changes.removeSubrange(count...)
-                (page.end, page.isLast) = (page.changes.last?.listed.position ?? CommitPosition(index: 0, offset: 0), false)
+                page.cut(before: change)
                 return missingBucket ?? Self.recreated
             }
             guard checked.insert(id).inserted else { continue }
@@ -147,9 +147,10 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
     }
 
     /// Adds the changes that the caller is to see to its output. The feed keeps no bodies, so they come from the present state.
+    /// The page is cut short where there is no memory for more of them.
     /// - Parameter index: how far the node had come when the watcher was woken.
     /// - Returns: the number of these changes.
-    func tell(_ page: FeedPage, wokenAt index: UInt64, to output: inout WatchOutput) async throws(GRPCStatus) -> Int {
+    func tell(_ page: inout FeedPage, wokenAt index: UInt64, to output: inout WatchOutput) async throws(GRPCStatus) -> Int {
         var (visible, withoutTags) = ([FeedChange](), Set<CommitPosition>())
         visible.reserveCapacity(page.changes.count)
         for change in page.changes {
@@ -160,9 +161,13 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
         var versions: ArraySlice<WatchedBodies.Version> = []
         var oldestIndex = max(index, decidedIndex)
         for (place, change) in visible.enumerated() {
-            if try await output.write(ifAbove: MetadataService<Engine>.fullMessageByteCount, history: page.history) {
-                // While the client was reading, versions may have been deleted or given other tags.
+            if output.byteCount > MetadataService<Engine>.fullMessageByteCount {
+                // While the client is reading, versions may be deleted or given other tags.
                 versions = []
+                guard try await write(&output, history: page.history) else {
+                    page.cut(before: change)
+                    return place
+                }
                 oldestIndex = max(oldestIndex, service.stateIndex)
             }
             if withBodies, versions.isEmpty {
@@ -181,6 +186,16 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
                 change, history: page.history, withTags: !withoutTags.contains(change.listed.position), content: content)
         }
         return visible.count
+    }
+
+    /// The client may take any time, so the memory for reading bodies is given back meanwhile.
+    /// - Returns: whether it is reserved again.
+    private func write(_ output: inout WatchOutput, history: UInt64) async throws(GRPCStatus) -> Bool {
+        let memory = withBodies ? KeptMemory.current.get() : nil
+        let reserved = memory?.byteCount ?? 0
+        memory?.shrink(to: reserved - MetadataService<Engine>.contentsByteCount + output.byteCount)
+        try await output.writeChanges(history: history)
+        return memory?.reserveAtOnce(reserved) ?? true
     }
 
     /// What the caller is told of a change.

@@ -23,6 +23,9 @@ package final class KeptMemory: Sendable {
 
     package func release() { set(0) }
 
+    /// Gives back what is reserved beyond so many bytes.
+    package func shrink(to byteCount: Int) { set(min(byteCount, self.byteCount)) }
+
     private func set(_ byteCount: Int) { share.hold(byteCount - held.exchange(byteCount, ordering: .relaxed)) }
 
     private func setAtOnce(_ byteCount: Int) -> Bool {

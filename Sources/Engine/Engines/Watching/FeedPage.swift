@@ -35,6 +35,12 @@ package struct FeedPage: Sendable {
     package var isLast: Bool
     /// It comes from the node's one reader, so other watchers are probably at the same changes.
     package var isShared = true
+
+    /// Ends the page before this change. If none is left, `end` lies before every position.
+    package mutating func cut(before change: FeedChange) {
+        changes = Array(changes.prefix { $0 !== change })
+        (end, isLast) = (changes.last?.listed.position ?? CommitPosition(index: 0, offset: 0), false)
+    }
 }
 
 extension FeedPage {
