@@ -66,7 +66,10 @@ extension MetadataService {
                 }
                 ending = try await watcher.admitToDeleted(&page)
             }
+            let admittedCount = page.changes.count
             let count = try await watcher.tell(&page, wokenAt: wake.take()?.index ?? stateIndex, to: &output)
+            // The rest of what was admitted is told first.
+            if page.changes.count < admittedCount { ending = nil }
             page.changes = []
             KeptMemory.current.get()?.shrink(to: output.byteCount)
             let end = max(page.end, changes.after ?? page.end)

@@ -26,8 +26,8 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
     private var requests: [BucketID: ClientRequest] = [:]
     /// Those that have gone, unless the caller is their owner's root user.
     private(set) var deleted: Set<BucketID> = []
-    /// Those of `deleted` whose rules may have changed since they were read, according to the feed.
-    private var outdated: Set<BucketID> = []
+    /// For those of `deleted` whose rules may have changed since they were read: where the feed first says so.
+    private var outdated: [BucketID: CommitPosition] = [:]
     /// The rules in `requests` include all changes up to these log entries.
     private var knownIndexes: [BucketID: UInt64] = [:]
     // What the last decision rests on.
@@ -44,8 +44,9 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
 
     init(_ message: RPCWatchRequest, _ context: GRPCContext, _ service: MetadataService<Engine>) throws(S3Error) {
         (self.service, self.context) = (service, context)
-        guard (1...Self.decisionCountMax).contains(message.buckets.count * max(1, message.prefixes.count)) else {
-            throw .invalid("the number of buckets times the number of prefixes must be from 1 to \(Self.decisionCountMax)")
+        guard !message.buckets.isEmpty else { throw .invalid("name at least one bucket to watch") }
+        guard message.buckets.count * max(1, message.prefixes.count) <= Self.decisionCountMax else {
+            throw .invalid("the number of buckets times the number of prefixes must be at most \(Self.decisionCountMax)")
         }
         for name in message.buckets { try BucketName.validate(name) }
         (goesOn, withBodies) = (message.hasAfter, message.withBodies)
@@ -125,9 +126,10 @@ struct Watcher<Engine: ObjectEngine>: Sendable {
         for change in page.changes {
             let (record, id) = (change.listed.record, change.listed.record.bucketID)
             guard deleted.contains(id), var request = requests[id] else { continue }
-            if record.mayAffectBucketAccess, change.listed.position.index > knownIndexes[id] ?? 0 { outdated.insert(id) }
+            let position = change.listed.position
+            if record.mayAffectBucketAccess, position.index > knownIndexes[id] ?? 0 { outdated[id] = outdated[id] ?? position }
             guard !record.key.isEmpty, try sight(of: record) != .nothing else { continue }
-            if outdated.contains(id) {
+            if let since = outdated[id], position >= since {
                 page.cut(before: change)
                 return missingBucket ?? Self.recreated
             }
