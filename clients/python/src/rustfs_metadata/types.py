@@ -60,7 +60,10 @@ class Position:
     @classmethod
     def parse(cls, text: str) -> Position:
         """Raises ValueError if the text is no position."""
-        history, index, offset = map(int, text.split("-"))
+        try:
+            history, index, offset = map(int, text.split("-"))
+        except ValueError:
+            raise ValueError(f"{text!r} is no position: expected the text that str() makes of one") from None
         return cls(history, index, offset)
 
     @classmethod
