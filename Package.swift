@@ -251,7 +251,7 @@ let package = Package(
             ]),
 
         program("Benchmarks/http-baseline", ["ArgumentParser", "NIOCore", "NIOHTTP1", "NIOPosix"]),
-        program("Benchmarks/library-calls", ["RustFSMetadata", "ArgumentParser"]),
+        program("Benchmarks/library-calls", ["RustFSMetadata", "ArgumentParser", "Logging"]),
         program("Benchmarks/raft-core", ["Raft", "ArgumentParser"]),
         program("Benchmarks/raft-log", ["FileAccess", "Raft", "RaftStorage", "ArgumentParser"]),
         program("Benchmarks/s3-load", ["ArgumentParser", "Crypto", "NIOCore", "NIOPosix", "NIOSSL"]),

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import Logging
 import RustFSMetadata
 
 /// Times the Swift library's calls on objects, one at a time, through a follower among three engines in this process.
