@@ -1,19 +1,24 @@
 """A write wakes only its own watchers, and watchers that share a body do not share the right to it."""
 
 import itertools
+import json
+from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 import pytest
 import test_grpc_access
 import test_iam
+import test_starvation
+from support.clients import make_client, make_user
 from support.cluster import wait_until
-from support.rpc import Store
+from support.rpc import Store, failure
 from test_grpc import put
 from test_grpc_access import DENIED, TAGS, changes, rest_of
 from test_iam import allow
 from test_monitoring import value
 
 grant, iam, user = test_grpc_access.grant, test_iam.iam, test_iam.user
+limited_server = test_starvation.limited_server
 NO_PROGRESS = {"progress_interval_ms": 3_600_000, "timeout": 60}
 
 
@@ -24,6 +29,13 @@ def store(server):
 
 def metric(server, name):
     return value(server.admin("/metrics")[1], f"rustfs_metadata_{name}")
+
+
+def slow_store(server, user="root"):
+    """It has a connection of its own, whose window stays small. So a watch lags while nobody reads it."""
+    store = Store(server.grpc_address, user)
+    store.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0), ("grpc.use_local_subchannel_pool", 1)])
+    return store
 
 
 def begun(watch):
@@ -81,9 +93,7 @@ def test_each_watcher_needs_its_own_right_to_a_shared_body(store, s3, grant, buc
 
 
 def test_a_slow_watcher_does_not_get_a_deleted_body_that_another_has_read(server, store, bucket):
-    slow = Store(server.grpc_address)
-    # The window stays small, so the watch lags while nobody reads it.
-    slow.channel = grpc.insecure_channel(server.grpc_address, [("grpc.http2.bdp_probe", 0)])
+    slow = slow_store(server)
     quick, late = (changes(begun(each.Watch(buckets=[bucket], with_bodies=True, **NO_PROGRESS))) for each in (store, slow))
     for number in range(20):
         store.PutObject(**put(bucket, f"filler/{number}", bytes(128 << 10)))
@@ -100,10 +110,7 @@ def test_slow_watchers_of_bodies_leave_memory_for_their_account(server, store, b
         store.PutObject(**put(bucket, key, bytes(100_000)))
     watches = []
     for _ in range(60):
-        slow = Store(server.grpc_address)
-        slow.channel = grpc.insecure_channel(
-            server.grpc_address, [("grpc.http2.bdp_probe", 0), ("grpc.use_local_subchannel_pool", 1)]
-        )
+        slow = slow_store(server)
         watch = slow.Watch(buckets=[bucket], prefixes=["key/"], with_bodies=True, from_oldest=True, timeout=30)
         watches.append((slow, changes(itertools.chain([next(watch)], watch))))
     assert metric(server, 'client_memory_bytes{pool="transfers"}') < len(watches) << 20
@@ -111,3 +118,45 @@ def test_slow_watchers_of_bodies_leave_memory_for_their_account(server, store, b
     for _, watch in watches:
         told = [(change.key, len(change.content.data)) for change in itertools.islice(watch, len(keys))]
         assert told == [(key, 100_000) for key in keys]
+
+
+def test_a_watcher_that_runs_out_of_memory_gets_the_last_changes_of_a_deleted_bucket(limited_server):
+    server = limited_server(max_buffer_bytes=16 << 20)
+    store, slow = Store(server.grpc_address), slow_store(server, make_user(server, "watcher", {"Action": "s3:*"}))
+    for name in ("kept", "gone"):
+        store.CreateBucket(bucket=name)
+
+    def fill(prefix):
+        for number in range(20):
+            store.PutObject(**put("kept", f"{prefix}/{number}", bytes(100_000)))
+
+    def waiting():
+        return metric(server, "client_memory_waiting_requests")
+
+    fill("first")
+    watch = slow.Watch(buckets=["kept", "gone"], prefixes=["first/", "second/"], with_bodies=True, from_oldest=True, timeout=60)
+    told = changes(watch)
+    next(told)
+    # All of this is in the watcher's second page.
+    fill("second")
+    store.PutObject(**put("gone", "second/last"))
+    store.DeleteObject(bucket="gone", key="second/last")
+    deny = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObjectTagging", "Resource": "arn:aws:s3:::gone/*"}
+    make_client(server).put_bucket_policy(Bucket="gone", Policy=json.dumps({"Version": "2012-10-17", "Statement": [deny]}))
+    store.PutObject(**put("gone", "second/unchecked"))
+    store.DeleteObject(bucket="gone", key="second/unchecked")
+    store.DeleteBucket(bucket="gone")
+    next(change for change in told if change.key == "second/0")
+
+    crowd = [slow_store(server) for _ in range(48)]
+    stalled = [each.Watch(buckets=["kept"], with_bodies=True, from_oldest=True, timeout=60) for each in crowd]
+    wait_until(lambda: waiting() > 0, 30, lambda: "the pool is not full")
+    keys = []
+    with ThreadPoolExecutor() as pool:
+        ending = pool.submit(failure, lambda: keys.extend(change.key for change in told))
+        # A later message of the page needs the memory that the crowd has taken meanwhile.
+        wait_until(lambda: len(keys) >= 3, 30, lambda: "the watcher is not reading")
+        for each in stalled:
+            each.cancel()
+        assert ending.result()[:2] == ("NOT_FOUND", "NoSuchBucket")
+    assert keys == [f"second/{number}" for number in range(1, 20)] + ["second/last"] * 2
