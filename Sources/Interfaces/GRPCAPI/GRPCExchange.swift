@@ -47,7 +47,8 @@ final class GRPCExchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendab
 
     var eventLoop: any EventLoop { context.peer.eventLoop }
 
-    /// Reading the property instead would copy some twenty references.
+    /// Reading the property instead would copy some twenty references. Unless it is inlined, each call looks up the type of its value.
+    @inline(__always)
     private func withRequest<Value, Failure>(_ body: (inout ClientRequest) throws(Failure) -> Value) throws(Failure) -> Value {
         guard let value = try request?.lend(to: body) else { preconditionFailure("a call is authenticated first") }
         return value
@@ -263,6 +264,7 @@ extension GRPCExchange {
 }
 
 extension ClientRequest {
+    @inline(__always)
     fileprivate mutating func lend<Value, Failure>(to body: (inout Self) throws(Failure) -> Value) throws(Failure) -> Value {
         try body(&self)
     }

@@ -22,6 +22,8 @@ package import Raft
 /// that all of them know.
 package struct Replica: Sendable {
     package private(set) var local: LocalNode
+    /// There has been no event since the effects were taken, so there are no new ones.
+    private var isSettled = false
     private var proposals: Proposals
     private var reads = Reads()
     private var logWrites = LogWriteWatch()
@@ -74,6 +76,7 @@ package struct Replica: Sendable {
 
     /// - Parameter now: not before that of an earlier event; an earlier one counts as the same.
     package mutating func handle(_ event: ReplicaEvent, at now: ClockReading) {
+        isSettled = false
         local.now = max(local.now, now)
         if case .stopped(let reason) = local.phase {
             if case .diverged = reason { local.finishApplying(after: event) }
@@ -302,7 +305,9 @@ package struct Replica: Sendable {
 
     /// All that has come up since the last time, in the order in which it must be performed.
     package mutating func takeEffects() -> [ReplicaEffect] {
+        if isSettled { return [] }
         if local.isMember {
+            isSettled = true
             repeat { proposals.flush(&local) } while performReady()
             proposals.tellProgress(&local)
             snapshots.pumpTransfers(&local)

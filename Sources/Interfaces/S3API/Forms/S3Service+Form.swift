@@ -8,10 +8,9 @@ import TextFormats
 
 /// PostObject: a PutObject that a browser sends as a form.
 extension S3Service {
-    /// The bucket that a form is posted to; `nil`: the request is something else.
+    /// The bucket that a form is posted to; `nil`: the POST is something else.
     func target(ofForm request: HTTPRequest) -> S3Target? {
-        guard case .POST = request.method,
-            ASCIICase.hasPrefix(request.headers.first(name: "content-type") ?? "", "multipart/form-data"),
+        guard ASCIICase.hasPrefix(request.headers.first(name: "content-type") ?? "", "multipart/form-data"),
             let target = try? S3Target(
                 parsing: request.target, host: request.headers.first(name: "host"), domains: configuration.domains),
             let headers = try? PresignedHeaders.merged(request.headers, with: target.query),

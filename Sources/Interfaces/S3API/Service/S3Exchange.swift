@@ -32,7 +32,8 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
     var hasWholeBody: Bool { if case .collected = report.request.body { true } else { false } }
     private var operations: S3Operations<Engine> { service.operations }
 
-    /// Reading the property instead would copy some thirty references.
+    /// Reading the property instead would copy some thirty references. Unless it is inlined, each call looks up the type of its value.
+    @inline(__always)
     private func withAdmitted<Value, Failure>(_ body: (inout AdmittedRequest) throws(Failure) -> Value) throws(Failure) -> Value
     {
         guard let value = try admitted?.lend(to: body) else { preconditionFailure("a request is authenticated first") }
@@ -42,9 +43,7 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
     // MARK: Authenticate, reserve and admit
 
     func authenticate() throws(S3Error) {
-        admitted = try AdmittedRequest(
-            report.request, requestID: report.requestID, configuration: service.configuration, verifier: service.verifier,
-            operation: &report.routed)
+        admitted = try service.admit(report)
         withAdmitted { admitted in
             // The console lists what it has just written.
             if case .console = report.interface { admitted.request.facts.write = .strong }
@@ -192,6 +191,7 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
 }
 
 extension AdmittedRequest {
+    @inline(__always)
     fileprivate mutating func lend<Value, Failure>(to body: (inout Self) throws(Failure) -> Value) throws(Failure) -> Value {
         try body(&self)
     }

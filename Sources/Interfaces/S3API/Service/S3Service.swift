@@ -117,9 +117,19 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
     }
 
     private func begin(_ exchange: S3Exchange<Engine>) -> HTTPReply {
-        guard let target = target(ofForm: exchange.report.request) else { return stages.begin(exchange) }
+        guard case .POST = exchange.report.request.method, let target = target(ofForm: exchange.report.request) else {
+            return stages.begin(exchange)
+        }
         exchange.report.routed = RoutedOperation(.postObject)
         return exchange.inTask { [self] () async throws(S3Error) in try await postObject(exchange.report, to: target) }
+    }
+
+    /// Inlined, it would copy the request and the configuration.
+    @inline(never)
+    func admit(_ report: RequestReport) throws(S3Error) -> AdmittedRequest {
+        try AdmittedRequest(
+            report.request, requestID: report.requestID, configuration: configuration, verifier: verifier,
+            operation: &report.routed)
     }
 
     /// The HTTP server adds `Date`.
