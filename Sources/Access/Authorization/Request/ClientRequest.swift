@@ -34,7 +34,7 @@ package struct ClientRequest: Sendable {
     /// Lists of entity tags that the object must have, or must not have.
     package var ifMatch: [String] = [], ifNoneMatch: [String] = []
     /// Set if the client may repeat its write. Only one successful write of the engine may carry it.
-    package var attempt: RequestAttempt?
+    package let attempt: RequestAttempt?
     /// The lease to attach the new object to, or 0.
     package var lease: UInt64 = 0
     /// The revision that the object must have. 0: it must not exist.

@@ -243,6 +243,6 @@ extension LogBatch {
         let state = LogFormat.recordByteCount(payloadByteCount: 8)
         let mark = snapshot.map { LogFormat.recordByteCount(payloadByteCount: $0.mark.configuration.bytes().count) }
         let truncation = entries.isEmpty ? nil : LogFormat.recordByteCount(payloadByteCount: 0)
-        return [state, mark, truncation, state].compactMap(\.self)
+        return [state, mark ?? 0, truncation ?? 0, state]
     }
 }

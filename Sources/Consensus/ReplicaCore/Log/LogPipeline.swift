@@ -116,9 +116,6 @@ package struct LogPipeline: Sendable {
 
     // MARK: Actions
 
-    /// Cheaper to ask than `nextAction`, whose result is large even if it is nil.
-    package var mayHaveAction: Bool { !actions.isEmpty || !queue.isEmpty }
-
     /// What has to be done now; nil: nothing until the next event.
     package mutating func nextAction() -> Action? {
         if actions.isEmpty, steps.isEmpty, let work = queue.first { begin(work) }

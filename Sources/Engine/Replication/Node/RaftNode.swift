@@ -344,7 +344,7 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
         defer { isActing = false }
         repeat {
             while true {
-                while log.mayHaveAction, let action = log.nextAction() { perform(action) }
+                while let action = log.nextAction() { perform(action) }
                 let effects = replica.takeEffects()
                 if effects.isEmpty { break }
                 for effect in effects { perform(effect) }

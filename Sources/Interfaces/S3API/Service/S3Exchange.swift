@@ -173,12 +173,17 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
             case .coldCaller, .newestState, .memory: 0
             case .gate, .read, .write: withAdmitted { $0.heldByteCount }
             }
-        return .promised(holding: heldByteCount) { [self] promise in
-            service.stages.wait(for: wait, of: self) { outcome in
-                promise.complete { self.service.stages.resume(self, after: outcome) }
-            }
-        }
+        return .promised(holding: heldByteCount) { [self] promise in self.wait(for: wait, keeping: promise) }
     }
+
+    // In a closure, each of these two would have to look up the type of `self`.
+    @inline(never)
+    private func wait(for wait: RequestWait, keeping promise: HTTPReplyPromise) {
+        service.stages.wait(for: wait, of: self) { outcome in promise.complete { self.resume(after: outcome) } }
+    }
+
+    @inline(never)
+    private func resume(after outcome: RequestWait.Outcome) -> HTTPReply { service.stages.resume(self, after: outcome) }
 
     func inTask(_ produce: @escaping @Sendable () async throws(S3Error) -> HTTPResponse) -> HTTPReply {
         .later(holding: admitted?.lend { $0.heldByteCount } ?? 0) { [self] in
