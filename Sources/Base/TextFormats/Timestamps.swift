@@ -22,17 +22,15 @@ package struct CivilTime {
         minute = Int(rest / 60_000 % 60)
         hour = Int(rest / 3_600_000)
         weekday = Int((days + 4) % 7)
-        // Days to date with years that begin in March, so that the leap day comes last (H. Hinnant, "chrono-compatible
-        // low-level date algorithms", civil_from_days).
-        let shifted = days + 719_468
-        let era = shifted / 146_097
-        let dayOfEra = shifted % 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * dayOfYear + 2) / 153
-        day = Int(dayOfYear - (153 * monthFromMarch + 2) / 5 + 1)
+        // Years begin in March here, so that the leap day comes last. Counted in quarters of a day, all centuries have the same length,
+        // and so have all years (C. Neri and L. Schneider, "Euclidean affine functions and their application to calendar algorithms").
+        let quarters = 4 * (days + 719_468) + 3
+        let quartersOfCentury = (quarters % 146_097) | 3
+        let fifthsOfYear = quartersOfCentury % 1461 / 4 * 5 + 2
+        let monthFromMarch = fifthsOfYear / 153
+        day = Int(fifthsOfYear % 153 / 5 + 1)
         month = Int(monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9)
-        year = Int(yearOfEra + era * 400 + (month <= 2 ? 1 : 0))
+        year = Int(quarters / 146_097 * 100 + quartersOfCentury / 1461 + (monthFromMarch < 10 ? 0 : 1))
     }
 
     /// Milliseconds since 1970; `nil` for a date that does not exist or lies before 1970.

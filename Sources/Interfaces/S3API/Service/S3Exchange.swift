@@ -32,12 +32,13 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
     var hasWholeBody: Bool { if case .collected = report.request.body { true } else { false } }
     private var operations: S3Operations<Engine> { service.operations }
 
-    /// Reading the property instead would copy some thirty references. Unless it is inlined, each call looks up the type of its value.
+    /// Reading the property instead would copy some thirty references.
     @inline(__always)
     private func withAdmitted<Value, Failure>(_ body: (inout AdmittedRequest) throws(Failure) -> Value) throws(Failure) -> Value
     {
-        guard let value = try admitted?.lend(to: body) else { preconditionFailure("a request is authenticated first") }
-        return value
+        // A request is authenticated first. Optional chaining would look up the type of `Value?` on each call.
+        // swift-format-ignore: NeverForceUnwrap
+        try body(&admitted!)
     }
 
     // MARK: Authenticate, reserve and admit
@@ -186,18 +187,11 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
     private func resume(after outcome: RequestWait.Outcome) -> HTTPReply { service.stages.resume(self, after: outcome) }
 
     func inTask(_ produce: @escaping @Sendable () async throws(S3Error) -> HTTPResponse) -> HTTPReply {
-        .later(holding: admitted?.lend { $0.heldByteCount } ?? 0) { [self] in
+        .later(holding: admitted?.heldByteCount ?? 0) { [self] in
             let clock = report.timing.clock()
             do throws(S3Error) { return response(try await clock.run(produce)) } catch { return response(failing: error) }
         }
     }
 
     func changeTiming(_ change: (inout RequestTiming) -> Void) { change(&report.timing) }
-}
-
-extension AdmittedRequest {
-    @inline(__always)
-    fileprivate mutating func lend<Value, Failure>(to body: (inout Self) throws(Failure) -> Value) throws(Failure) -> Value {
-        try body(&self)
-    }
 }
