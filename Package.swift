@@ -29,6 +29,8 @@ let package = Package(
         .plugin(name: "CommitStamp", capability: .buildTool(), exclude: ["stamp.sh"]),
 
         module("Sources/Base/AccessLog", ["Addresses", "RequestLog", "SavedFiles", "WebRequests", "NIOCore", "NIOHTTP1"]),
+        module("Sources/Base/AESGCM", ["Crypto", "NIOCore"]),
+        module("Sources/Base/AlignedBuffers", ["NIOCore"]),
         module("Sources/Base/Addresses", ["NIOCore"]),
         module("Sources/Base/CChecksum"),
         .systemLibrary(name: "CMemoryFile", path: "Sources/Base/CMemoryFile"),
@@ -57,13 +59,15 @@ let package = Package(
         module("Sources/Storage/Maintenance", ["BodyIdentity", "Checksum", "KeyValueStore", "MetadataState"]),
         module("Sources/Storage/MetadataState", ["BodyIdentity", "Checksum", "KeyValueStore", "Crypto", "NIOCore"]),
         module(
-            "Sources/Storage/ObjectDataStore", ["BodyIdentity", "Checksum", "FileAccess", "Logging", "NIOCore", "NIOPosix"]),
+            "Sources/Storage/ObjectDataStore",
+            ["AlignedBuffers", "BodyIdentity", "Checksum", "FileAccess", "Logging", "NIOCore", "NIOPosix"]),
 
         module("Sources/Consensus/BodyCore", ["BodyIdentity", "MetadataState", "Raft", "ReplicaCore"]),
         module(
             "Sources/Consensus/PeerTransport",
             [
-                "Addresses", "Checksum", "ConnectionFailures", "NameLookup", "TLSCertificates", "Telemetry", "Crypto",
+                "AESGCM", "Addresses", "AlignedBuffers", "Checksum", "ConnectionFailures", "NameLookup", "TLSCertificates",
+                "Telemetry", "Crypto",
                 "Logging",
                 "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL",
             ]),
@@ -86,7 +90,7 @@ let package = Package(
                 "BodyCore", "BodyIdentity", "Engines", "KeyValueStore", "MetadataState", "ObjectDataStore", "PeerTransport",
                 "Raft", "ReplicaCore", "RequestLog", "Logging", "NIOCore", "NIOPosix",
             ]),
-        module("Sources/Engine/Encryption", ["BodyIdentity", "Engines", "MetadataState", "Crypto", "NIOCore"]),
+        module("Sources/Engine/Encryption", ["AESGCM", "BodyIdentity", "Engines", "MetadataState", "Crypto", "NIOCore"]),
         module(
             "Sources/Engine/Engines",
             [

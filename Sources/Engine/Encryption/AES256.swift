@@ -1,10 +1,7 @@
 import CCryptoBoringSSL
 package import Crypto
-import MetadataState
-import NIOCore
 
-// AES-GCM and key wrap, from the BoringSSL inside swift-crypto. Its Swift API makes the same calls, but copies every input and
-// output through `Data`, which costs several times as much as encrypting a small object.
+// Key wrap, from the BoringSSL inside swift-crypto, whose Swift API copies every input and output through `Data`.
 // No pointer outlives its call, and BoringSSL is told the size of each buffer.
 
 extension SymmetricKey {
@@ -47,46 +44,6 @@ extension SymmetricKey {
         unsafe withUnsafeTemporaryAllocation(of: UInt8.self, capacity: dataKeyByteCount) { bytes in
             defer { unsafe CCryptoBoringSSL_OPENSSL_cleanse(bytes.baseAddress, bytes.count) }
             return unsafe fill(bytes) ? SymmetricKey(data: UnsafeRawBufferPointer(bytes)) : nil
-        }
-    }
-
-    /// Appends the ciphertext and its tag.
-    func seal(_ plaintext: ByteBuffer, nonce: [UInt8], header: [UInt8], to sealed: inout ByteBuffer) {
-        let isSealed = applyGCM(sealing: true, plaintext, nonce, header, &sealed)
-        precondition(isSealed, "a key of 256 bits seals any block")
-    }
-
-    /// Appends the plaintext. - Returns: false, with nothing appended, if the block is not authentic.
-    func open(_ sealed: ByteBuffer, nonce: [UInt8], header: [UInt8], to plaintext: inout ByteBuffer) -> Bool {
-        sealed.readableBytes >= CipherLayout.tagByteCount && applyGCM(sealing: false, sealed, nonce, header, &plaintext)
-    }
-
-    private func applyGCM(
-        sealing: Bool, _ input: ByteBuffer, _ nonce: [UInt8], _ header: [UInt8], _ output: inout ByteBuffer
-    ) -> Bool {
-        unsafe withUnsafeTemporaryAllocation(of: EVP_AEAD_CTX.self, capacity: 1) { memory in
-            let context = memory.baseAddress
-            let tag = CipherLayout.tagByteCount
-            var status = unsafe withKey {
-                unsafe CCryptoBoringSSL_EVP_AEAD_CTX_init(
-                    context, CCryptoBoringSSL_EVP_aead_aes_256_gcm(), $0, Self.dataKeyByteCount, tag, nil)
-            }
-            guard status == 1 else { return false }
-            let apply = unsafe sealing ? CCryptoBoringSSL_EVP_AEAD_CTX_seal : CCryptoBoringSSL_EVP_AEAD_CTX_open
-            let byteCount = input.readableBytes + (sealing ? tag : -tag)
-            unsafe output.writeWithUnsafeMutableBytes(minimumWritableBytes: byteCount) { room in
-                var written = 0
-                status = unsafe input.withUnsafeReadableBytes { bytes in
-                    unsafe apply(
-                        context, room.baseAddress?.assumingMemoryBound(to: UInt8.self), &written, byteCount, nonce, nonce.count,
-                        bytes.baseAddress?.assumingMemoryBound(to: UInt8.self), bytes.count, header, header.count)
-                }
-                return status == 1 ? written : 0
-            }
-            unsafe CCryptoBoringSSL_EVP_AEAD_CTX_cleanup(context)
-            unsafe CCryptoBoringSSL_OPENSSL_cleanse(context, MemoryLayout<EVP_AEAD_CTX>.size)
-            if status != 1 { CCryptoBoringSSL_ERR_clear_error() }
-            return status == 1
         }
     }
 

@@ -1,3 +1,4 @@
+import AESGCM
 package import Crypto
 import FoundationEssentials
 import Glibc
