@@ -38,7 +38,7 @@ package protocol File: AnyObject, Sendable {
     /// Writes all of `bytes`, or throws after a part of them.
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError)
     /// As `write`, but bypasses the page cache if the file system allows it and the offset and length are multiples of
-    /// `directAlignment`. The bytes still need `synchronize`. No other thread may use this handle meanwhile.
+    /// `directAlignment`. The bytes still need `synchronize`. Several aligned ones may run at a time, but no other read or write.
     func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError)
     /// Fills `buffer`, unless the file ends before; returns how many bytes there were.
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) throws(FileSystemError) -> Int

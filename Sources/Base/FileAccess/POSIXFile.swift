@@ -1,9 +1,13 @@
 import Glibc
+import Synchronization
 
 /// A file descriptor, closed with its last reference.
 final class POSIXFile: File {
     let path: String
     private let descriptor: Int32
+    /// `O_DIRECT` stays on from one uncached write to the next. It changes only under the lock of `refusesDirect`.
+    private let isDirect = Atomic(false)
+    private let refusesDirect = Mutex(false)
 
     init(descriptor: Int32, path: String) {
         self.descriptor = descriptor
@@ -16,6 +20,11 @@ final class POSIXFile: File {
     }
 
     func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+        try useCache()
+        try unsafe writeAll(bytes, at: offset)
+    }
+
+    private func writeAll(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
         var written = 0
         while written < bytes.count {
             let rest = unsafe bytes.part(written...)
@@ -28,31 +37,47 @@ final class POSIXFile: File {
         }
     }
 
-    #if os(Linux)
-        func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
-            let flags = try retried("fcntl", path) { fcntl(descriptor, F_GETFL) }
-            guard (bytes.count | Int(offset)).isMultiple(of: directAlignment),
-                fcntl(descriptor, F_SETFL, flags | directFlag) == 0
-            else { return try unsafe write(bytes, at: offset) }
-            var failure: FileSystemError?
-            do { try unsafe writeFromAlignedMemory(bytes, at: offset) } catch { failure = error }
-            _ = try retried("fcntl", path) { fcntl(descriptor, F_SETFL, flags) }
-            guard let failure else { return }
+    func writeUncached(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+        guard (bytes.count | Int(offset)).isMultiple(of: directAlignment), bypassCache() else {
+            return try unsafe write(bytes, at: offset)
+        }
+        do { try unsafe writeFromAlignedMemory(bytes, at: offset) } catch {
             // Some file systems accept the flag and then refuse the alignment.
-            guard failure.number == EINVAL else { throw failure }
+            guard error.number == EINVAL else { throw error }
+            refusesDirect.withLock { $0 = true }
             try unsafe write(bytes, at: offset)
         }
+    }
 
-        private func writeFromAlignedMemory(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
-            if Int(bitPattern: bytes.baseAddress).isMultiple(of: directAlignment) { return try unsafe write(bytes, at: offset) }
-            let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: directAlignment)
-            defer { unsafe copy.deallocate() }
-            unsafe copy.copyMemory(from: bytes)
-            try unsafe write(UnsafeRawBufferPointer(copy), at: offset)
+    private func writeFromAlignedMemory(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
+        if Int(bitPattern: bytes.baseAddress).isMultiple(of: directAlignment) { return try unsafe writeAll(bytes, at: offset) }
+        let copy = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: directAlignment)
+        defer { unsafe copy.deallocate() }
+        unsafe copy.copyMemory(from: bytes)
+        try unsafe writeAll(UnsafeRawBufferPointer(copy), at: offset)
+    }
+
+    /// - Returns: false if the file system does not allow it.
+    private func bypassCache() -> Bool {
+        refusesDirect.withLock { refuses in
+            if !refuses, !isDirect.load(ordering: .acquiring) { refuses = (try? setDirect(true)) == nil }
+            return !refuses
         }
-    #endif
+    }
+
+    private func useCache() throws(FileSystemError) {
+        guard isDirect.load(ordering: .acquiring) else { return }
+        try refusesDirect.withLock { _ throws(FileSystemError) in try setDirect(false) }
+    }
+
+    private func setDirect(_ isOn: Bool) throws(FileSystemError) {
+        let flags = try retried("fcntl", path) { fcntl(descriptor, F_GETFL) }
+        _ = try retried("fcntl", path) { fcntl(descriptor, F_SETFL, isOn ? flags | directFlag : flags & ~directFlag) }
+        isDirect.store(isOn, ordering: .releasing)
+    }
 
     func read(into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64) throws(FileSystemError) -> Int {
+        try useCache()
         var filled = 0
         while filled < buffer.count {
             let rest = unsafe buffer.part(filled...)

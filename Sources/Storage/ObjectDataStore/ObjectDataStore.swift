@@ -22,6 +22,8 @@ package final class ObjectDataStore: Sendable {
     package let failedReads = FailedReads()
     package let probe = DiskProbe()
     let heldOrphans = Atomic<Int>(0)
+    /// Writers that a task owns.
+    let writingTaskCount = Atomic<Int>(0)
 
     private let nextSequence = Atomic<UInt64>(0)
     private let nextWriter = Atomic<UInt64>(0)
@@ -73,15 +75,22 @@ package final class ObjectDataStore: Sendable {
     /// A writer of a body that another node has named: one that is received, or put in the place of a damaged one. Several may write
     /// one body at the same time; each replaces what there is when it finishes. The caller knows that all of them write the same.
     /// - Throws: `.noSpace`, `.tooManyOpenFiles`, `.failed`, `.closed`.
-    package func makeWriter(for id: BodyID) async throws(ObjectDataStoreError) -> ObjectDataWriter {
-        try await perform { [self] () throws(ObjectDataStoreError) in try makeWriterBlocking(for: id) }
+    package func makeWriter(for id: BodyID, lackOfSpace: ObjectDataWriter.SpaceCheck? = nil) async throws(ObjectDataStoreError)
+        -> ObjectDataWriter
+    {
+        let writer = makeLazyWriter(for: id, lackOfSpace: lackOfSpace)
+        try await perform { () throws(ObjectDataStoreError) in _ = try writer.openFile() }
+        return writer
     }
 
-    /// As `makeWriter`, for a caller that is already on `threads`.
-    package func makeWriterBlocking(for id: BodyID) throws(ObjectDataStoreError) -> ObjectDataWriter {
-        guard isOpen else { throw .closed }
+    /// As `makeWriter`, but the file is created with the first batch, which then fails in its place.
+    /// - Parameter observer: is called on the pool.
+    package func makeLazyWriter(
+        for id: BodyID, lackOfSpace: ObjectDataWriter.SpaceCheck?, observer: (@Sendable (ObjectDataWriter.Event) -> Void)? = nil
+    ) -> ObjectDataWriter {
         let writer = BodyID(origin: origin, sequence: nextWriter.add(1, ordering: .relaxed).oldValue)
-        return try ObjectDataWriter(TemporaryName(body: id, writer: writer), store: self)
+        return ObjectDataWriter(
+            TemporaryName(body: id, writer: writer), store: self, lackOfSpace: lackOfSpace, observer: observer)
     }
 
     /// A reader of a body, which holds the file: the bytes stay readable whatever is deleted meanwhile.

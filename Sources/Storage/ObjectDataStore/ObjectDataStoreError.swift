@@ -5,6 +5,8 @@ package import FileAccess
 package enum ObjectDataStoreError: Error, Sendable, CustomStringConvertible {
     /// The disk is full. Nothing of the body is kept.
     case noSpace(FileSystemError)
+    /// What is left of the disk is kept for other data.
+    case reserved(String)
     /// No file descriptor was left; the same call may succeed later.
     case tooManyOpenFiles(FileSystemError)
     /// There is no file for this body.
@@ -36,6 +38,7 @@ package enum ObjectDataStoreError: Error, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .noSpace(let error), .tooManyOpenFiles(let error), .failed(let error): return "\(error)"
+        case .reserved(let reason): return reason
         case .missing(let id): return "there is no body \(id)"
         case .damaged(let file, let block, let reason):
             return "\(file) is damaged\(block.map { " in block \($0)" } ?? ""): \(reason)"

@@ -44,9 +44,8 @@ final class FileBodyStore: BodyStore {
     func makeWriter(returning id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
-        try await checkSpace()
         do throws(ObjectDataStoreError) {
-            return FileBodyWriter(try await files.makeWriter(for: id), store: self)
+            return FileBodyWriter(try await files.makeWriter(for: id, lackOfSpace: space.lackOfSpaceForBody))
         } catch { throw EngineError(error) }
     }
 
@@ -62,9 +61,6 @@ final class FileBodyStore: BodyStore {
     }
 
     func abandonReturn(of ids: [BodyID]) { lifetimes.release(ids) }
-
-    /// Throws `.noSpace` when a body would take the space that is reserved for the metadata.
-    fileprivate func checkSpace() async throws(EngineError) { try await space.checkBody(on: readThreads) }
 
     /// Refuses new work and ends the sweep. Released bodies are still deleted until `stopThreads`.
     func close() async {
@@ -128,27 +124,14 @@ final class FileBodyStore: BodyStore {
 
 /// Writes one large body to this node's object-data store.
 private final class FileBodyWriter: ObjectBodyWriter {
-    /// After so many bytes the writer asks again what space is left.
-    private static let checkIntervalByteCount = 4 << 20
-
     private let writer: ObjectDataWriter
-    private let store: FileBodyStore
-    private let uncheckedByteCount = Atomic(0)
 
-    init(_ writer: ObjectDataWriter, store: FileBodyStore) {
-        self.writer = writer
-        self.store = store
-    }
+    init(_ writer: ObjectDataWriter) { self.writer = writer }
 
     /// - Throws: `.noSpace` also when only what is kept for the metadata is left; the body is given up with `abort` then.
     func write(_ bytes: ByteBuffer) async throws(EngineError) {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
-        let unchecked = uncheckedByteCount.add(bytes.readableBytes, ordering: .relaxed).newValue
-        if unchecked >= Self.checkIntervalByteCount {
-            uncheckedByteCount.store(0, ordering: .relaxed)
-            try await store.checkSpace()
-        }
         do throws(ObjectDataStoreError) { try await writer.write(bytes) } catch { throw EngineError(error) }
     }
 
@@ -184,7 +167,7 @@ extension EngineError {
     package init(_ error: ObjectDataStoreError) {
         let code: Code =
             switch error {
-            case .noSpace: .noSpace
+            case .noSpace, .reserved: .noSpace
             case .tooManyOpenFiles, .closed: .unavailable
             // A record named the body, so its absence is damage.
             case .missing, .damaged: .corruption

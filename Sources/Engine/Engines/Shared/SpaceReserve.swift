@@ -18,11 +18,15 @@ package struct SpaceReserve: Sendable {
     /// Less than twice the reserve is left. May block as `admit` does.
     package var isShort: Bool { availableByteCount().map { $0 / 2 < reservedByteCount } ?? false }
 
-    /// Whether a large body may be written (or go on): it must leave twice the reserve, so that metadata can still be written
+    /// Why a large body may not be written or go on, if so. It must leave twice the reserve, so that metadata can still be written
     /// when bodies no longer can. May block as `admit` does.
+    @Sendable package func lackOfSpaceForBody() -> String? {
+        guard let available = availableByteCount(), available / 2 < reservedByteCount else { return nil }
+        return "the disk has only \(available) bytes left, too few to accept large bodies"
+    }
+
     package func checkBody() throws(EngineError) {
-        guard let available = availableByteCount(), available / 2 < reservedByteCount else { return }
-        throw EngineError(.noSpace, "the disk has only \(available) bytes left, too few to accept large bodies")
+        if let lack = lackOfSpaceForBody() { throw EngineError(.noSpace, lack) }
     }
 
     /// As `checkBody`, on the pool: a file system may take its time to tell what it has left.
