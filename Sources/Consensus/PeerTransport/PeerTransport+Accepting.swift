@@ -97,9 +97,11 @@ extension PeerTransport {
     /// Gives the socket of a connection to the loop of its lane.
     ///
     /// - Parameter rest: what has been read behind the opening.
-    func move(_ connection: IncomingConnection, _ channel: any Channel, _ rest: ByteBuffer) {
-        guard let bulk, bulk.lanes.contains(connection.lane) else { preconditionFailure("a lane that no transport carries") }
+    func move(_ connection: IncomingConnection, _ channel: any Channel, _ rest: ByteBuffer, stripe: Int) {
         let lane = connection.lane
+        guard let bulk = followers.first(where: { $0.lanes.contains(lane) && $0.stripe == stripe }) else {
+            return broke(connection, .notHandshake)
+        }
         // A second descriptor of the same socket: closing the first leaves the connection as it is.
         let descriptor = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
             fcntl($0, F_DUPFD_CLOEXEC, 0)
@@ -132,7 +134,7 @@ extension PeerTransport {
     }
 
     private func shareAdmitted() {
-        guard bulk != nil else { return }
+        guard !followers.isEmpty else { return }
         admitted.set(accepted.filter { $0.isOpen && $0.lane == lanes[0] }.map(\.peer))
     }
 

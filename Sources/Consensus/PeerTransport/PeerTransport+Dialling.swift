@@ -7,7 +7,9 @@ import Telemetry
 /// The connections that this node sends on. The leading lane comes first; the others follow when it is open, and end with it.
 extension PeerTransport {
     func dial(_ route: PeerRoute) {
-        guard phase == .running, let peer = peer(route.node), !isBulk || peer.contact.version != nil else {
+        guard phase == .running, let peer = peer(route.node), !isBulk || peer.contact.version != nil,
+            route.lane != .batch || peer.contact.version ?? 0 >= BatchLane.versionMin
+        else {
             route.state = .idle
             return
         }
@@ -43,12 +45,16 @@ extension PeerTransport {
         // It was given up in the meantime.
         guard !connection.isClosed else { return channel.close(promise: nil) }
         do {
-            channel.write(PeerOpening.encoded(connection.route.lane), promise: nil)
-            if let laneKey = connection.laneKey {
-                channel.write(ByteBuffer(integer: LaneKey.marker), promise: nil)
-                try channel.pipeline.syncOperations.addHandler(LaneKey(laneKey).clientHandler())
-            } else if let handler = try tls?.clientHandler(host: address.host, way: connection.way) {
+            channel.write(PeerOpening.encoded(connection.route.lane, stripe: stripe), promise: nil)
+            if connection.laneKey != nil { channel.write(ByteBuffer(integer: LaneKey.marker), promise: nil) }
+            let handler =
+                try connection.laneKey.map { try LaneKey($0).clientHandler() }
+                ?? tls?.clientHandler(host: address.host, way: connection.way)
+            if let handler {
                 try channel.pipeline.syncOperations.addHandler(handler)
+                if connection.route.lane == .batch {
+                    connection.belowTLS = try channel.pipeline.syncOperations.context(handler: handler)
+                }
             }
             try channel.pipeline.syncOperations.addHandler(connection)
         } catch {

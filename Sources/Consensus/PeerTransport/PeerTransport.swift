@@ -11,20 +11,22 @@ import Telemetry
 ///   log      ──► dialled by us ───────────────► accepted       each connection carries frames one way only
 ///   snapshot ──► dialled by us ───────────────► accepted
 ///   body     ──► dialled by us ───────────────► accepted
-///   accepted ◄────────────────── dialled by it ◄── control, log, snapshot, body
+///   batch ×4 ──► dialled by us ───────────────► accepted
+///   accepted ◄────────────────── dialled by it ◄── control, log, snapshot, body, batch ×4
 /// ```
 ///
 /// Confined to one event loop, that of its owner's state: everything is called there, calls back there, and all sockets live
 /// there, so that a message is acted upon where it arrives. Only the lanes of snapshots and bodies may be given a loop of their
 /// own (`bulk`), so that their megabytes never delay a heartbeat: that is a transport like this one, without a port, which
 /// follows this one. A connection that is accepted says first of all on which lane it is, and its socket is then moved to that
-/// loop.
+/// loop. Each stripe of the batch lane has such a transport too.
 ///
 /// ```
 ///   contacts ──► control ──► log                   eventLoop
 ///                   │ open or lost, admitted
 ///                   ├─► snapshot
-///                   └─► body                       bulk.eventLoop
+///                   ├─► body                       bulk.eventLoop
+///                   └─► batch                      a loop for each stripe
 /// ```
 ///
 /// `start` once, then `close`; it keeps its owner and itself alive in between.
@@ -40,9 +42,16 @@ package final class PeerTransport: @unchecked Sendable {
     package let settings: PeerTransportSettings
     /// The transport of the lanes of snapshots and bodies; nil: this one carries all.
     package let bulk: PeerTransport?
+    /// Nil if it has no loops for that lane.
+    package let batchLane: BatchLane?
+    /// The transports of other loops.
+    package var followers: [PeerTransport] { (bulk.map { [$0] } ?? []) + (batchLane?.stripes ?? []) }
+    /// Which stripe of the batch lane it carries, and the peers to which that is connected.
+    let stripe: Int
+    let stripePeers = Mutex<Set<UInt64>>([])
     /// What it carries. The first leads: it is dialled first, and a peer that is lost on it is lost.
     let lanes: [PeerLane]
-    /// This is the `bulk` transport of another one. It has no port, dials the peers that the other is connected with, and admits
+    /// This transport follows another one. It has no port, dials the peers that the other is connected with, and admits
     /// those that the other has admitted. None of its own lanes depends on another of them.
     let isBulk: Bool
     /// The peers whose leading connections are accepted here, for the bulk transport.
@@ -55,6 +64,7 @@ package final class PeerTransport: @unchecked Sendable {
     var phase = Phase.idle
     /// A class reference: calling through it boxes nothing.
     var delegate: (any PeerTransportDelegate)?
+    var batchDelegate: (any BatchLaneDelegate)?
     private var admission: ((PeerIdentity) -> PeerRefusal?)?
     /// Answers the question of a `PeerCaller`, with a future of `eventLoop`. Nil: calls are turned away.
     package var answerCall: (([UInt8]) -> EventLoopFuture<[UInt8]>?)?
@@ -77,9 +87,11 @@ package final class PeerTransport: @unchecked Sendable {
 
     /// - Parameters:
     ///   - bulkLoop: where the lanes of snapshots and bodies have their connections; nil: on `eventLoop`, as all.
+    ///   - batchLoops: give each stripe of the batch lane its loop. Without them, it has no such lane.
     ///   - tls: nil: plain TCP.
     package convenience init(
         identity: PeerIdentity, eventLoop: any EventLoop, bulkLoop: (any EventLoop)? = nil,
+        batchLoops: (any EventLoopGroup)? = nil,
         settings: PeerTransportSettings = PeerTransportSettings(), tls: PeerTransportTLS? = nil, logger: Logger
     ) {
         let bulk = bulkLoop.map {
@@ -87,18 +99,30 @@ package final class PeerTransport: @unchecked Sendable {
                 lanes: [.snapshot, .body], isBulk: true, bulk: nil, identity: identity, eventLoop: $0,
                 settings: settings, tls: tls, logger: logger)
         }
+        let batchLane = batchLoops.map { loops in
+            BatchLane(
+                (0..<PeerOpening.stripeCount).map { stripe in
+                    PeerTransport(
+                        lanes: [.batch], stripe: stripe, isBulk: true, bulk: nil, identity: identity, eventLoop: loops.next(),
+                        settings: settings, tls: tls, logger: logger)
+                })
+        }
         self.init(
-            lanes: bulk == nil ? PeerLane.allCases : [.control, .log], isBulk: false, bulk: bulk, identity: identity,
+            lanes: bulk == nil ? [.control, .log, .snapshot, .body] : [.control, .log], isBulk: false, bulk: bulk,
+            batchLane: batchLane, identity: identity,
             eventLoop: eventLoop, settings: settings, tls: tls, logger: logger)
     }
 
     private init(
-        lanes: [PeerLane], isBulk: Bool, bulk: PeerTransport?, identity: PeerIdentity, eventLoop: any EventLoop,
+        lanes: [PeerLane], stripe: Int = 0, isBulk: Bool, bulk: PeerTransport?, batchLane: BatchLane? = nil,
+        identity: PeerIdentity, eventLoop: any EventLoop,
         settings: PeerTransportSettings, tls: PeerTransportTLS?, logger: Logger
     ) {
         self.lanes = lanes
         self.isBulk = isBulk
         self.bulk = bulk
+        self.batchLane = batchLane
+        self.stripe = stripe
         self.identity = identity
         self.eventLoop = eventLoop
         self.settings = settings
@@ -118,13 +142,14 @@ package final class PeerTransport: @unchecked Sendable {
     /// - Returns: the address bound. Fails with `PeerTransportError`.
     package func start(
         host: String, port: Int, delegate: any PeerTransportDelegate,
-        bulkDelegate: (any PeerTransportDelegate & Sendable)? = nil, admission: ((PeerIdentity) -> PeerRefusal?)? = nil
+        bulkDelegate: (any PeerTransportDelegate & Sendable)? = nil, batchDelegate: (any BatchLaneDelegate)? = nil,
+        admission: ((PeerIdentity) -> PeerRefusal?)? = nil
     ) -> EventLoopFuture<SocketAddress> {
         precondition((bulk == nil) == (bulkDelegate == nil), "who owns the lanes of the bulk loop")
-        if let bulk, let bulkDelegate {
-            let admitted = admitted
-            bulk.eventLoop.execute {
-                bulk.begin(bulkDelegate) { admitted.contains($0) ? nil : .unknownNode }
+        for follower in followers {
+            follower.eventLoop.execute { [admitted, bulk] in
+                follower.batchDelegate = batchDelegate
+                follower.begin(follower === bulk ? bulkDelegate : nil) { admitted.contains($0) ? nil : .unknownNode }
             }
         }
         begin(delegate, admission)
@@ -132,16 +157,16 @@ package final class PeerTransport: @unchecked Sendable {
     }
 
     /// Begins without a port: connections come by `accept`.
-    package func begin(_ delegate: any PeerTransportDelegate, _ admission: ((PeerIdentity) -> PeerRefusal?)?) {
+    package func begin(_ delegate: (any PeerTransportDelegate)?, _ admission: ((PeerIdentity) -> PeerRefusal?)?) {
         eventLoop.preconditionInEventLoop()
         precondition(phase == .idle, "a transport starts once")
         phase = .running
         self.delegate = delegate
         self.admission = admission
-        timer = eventLoop.scheduleRepeatedTask(
-            initialDelay: .milliseconds(settings.reportMilliseconds), delay: .milliseconds(settings.reportMilliseconds)
-        ) { [self] _ in
-            tick()
+        // On a slow link, a stripe's socket can take nothing for seconds. Its owner hears from the peer whether bytes still arrive.
+        if lanes != [.batch] {
+            let interval = TimeAmount.milliseconds(settings.reportMilliseconds)
+            timer = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [self] _ in tick() }
         }
         for peer in peers { dialFirst(peer) }
     }
@@ -154,6 +179,7 @@ package final class PeerTransport: @unchecked Sendable {
         if phase != .closed {
             phase = .closed
             delegate = nil
+            batchDelegate = nil
             admission = nil
             answerCall = nil
             answerStrayCall = nil
@@ -165,8 +191,10 @@ package final class PeerTransport: @unchecked Sendable {
             marked = []
             entered(count: 0)
         }
-        guard let bulk else { return promise.futureResult }
-        return promise.futureResult.flatMap { bulk.eventLoop.flatSubmit { bulk.close() } }
+        guard !followers.isEmpty else { return promise.futureResult }
+        return promise.futureResult.flatMap { [self] in
+            .andAllSucceed(followers.map { follower in follower.eventLoop.flatSubmit { follower.close() } }, on: eventLoop)
+        }
     }
 
     /// One more channel or dial that `close` waits for, or one less.
@@ -217,9 +245,8 @@ package final class PeerTransport: @unchecked Sendable {
         updateBulkContacts()
     }
 
-    /// Tells the bulk transport which peers to dial: those that the leading lane has found, as it has found them.
+    /// Tells the followers which peers to dial: those that the leading lane has found, as it has found them.
     func updateBulkContacts() {
-        guard let bulk else { return }
         let contacts = peers.map { peer in
             var contact = peer.contact
             if let found = peer.leading {
@@ -228,7 +255,7 @@ package final class PeerTransport: @unchecked Sendable {
             }
             return contact
         }
-        bulk.eventLoop.execute { bulk.setContacts(contacts) }
+        for follower in followers { follower.eventLoop.execute { follower.setContacts(contacts) } }
     }
 
     /// The node belongs to a cluster from now on. Connections with nodes of others end; refused peers are dialled at once.
@@ -236,7 +263,7 @@ package final class PeerTransport: @unchecked Sendable {
         eventLoop.preconditionInEventLoop()
         guard phase != .closed, identity.cluster != cluster else { return }
         identity.cluster = cluster
-        if let bulk { bulk.eventLoop.execute { bulk.join(cluster: cluster) } }
+        for follower in followers { follower.eventLoop.execute { follower.join(cluster: cluster) } }
         for peer in peers {
             logGate.forget(.node(peer.node))
             let isOfAnother = firstLanes.contains { lane in
@@ -319,7 +346,7 @@ package final class PeerTransport: @unchecked Sendable {
     }
 
     /// In which the peer wants to have frames encoded; nil while it is not connected.
-    package func version(of node: UInt64) -> UInt16? { peer(node)?.leading?.version }
+    package func version(of node: UInt64) -> UInt16? { peer(node).flatMap { $0.contact.version ?? $0.leading?.version } }
 
     package func isConnected(to node: UInt64, lane: PeerLane) -> Bool { peer(node)?.routes[lane].openConnection != nil }
 

@@ -1,4 +1,5 @@
 import Addresses
+import Crypto
 import NIOCore
 
 /// A connection that was accepted: waits for the opening and the hello, answers, then only receives.
@@ -43,8 +44,8 @@ final class IncomingConnection: ChannelInboundHandler {
     /// It is counted among the handshakes that failed: TLS may have several errors for one.
     var isCountedAsFailed = false
     /// Frames received, and their bytes with headers.
-    private(set) var frameCount: UInt64 = 0
-    private(set) var byteCount: UInt64 = 0
+    var frameCount: UInt64 = 0
+    var byteCount: UInt64 = 0
 
     /// - Parameter moved: the connection was accepted on another loop, which has read its opening and the bytes behind it.
     init(transport: PeerTransport, moved: (lane: PeerLane, rest: ByteBuffer)? = nil) {
@@ -101,12 +102,12 @@ final class IncomingConnection: ChannelInboundHandler {
             if phase == .opening {
                 early.writeBuffer(&input)
                 var rest = early
-                guard let lane = try PeerOpening.lane(from: &rest) else { return }
+                guard let (lane, stripe) = try PeerOpening.lane(from: &rest) else { return }
                 // What follows tells how the connection is secured.
                 guard transport.tls == nil || rest.readableBytes > 0 else { return }
                 (input, early) = (rest, ByteBuffer())
                 self.lane = lane
-                guard begin(context, &input) else { return }
+                guard begin(context, &input, stripe: stripe) else { return }
             }
             if phase == .handshaking {
                 guard let hello = try reader.next(from: &input) else { return }
@@ -122,6 +123,8 @@ final class IncomingConnection: ChannelInboundHandler {
                 }
             }
             if phase == .called, let question = try decoder.next(from: &input) { answer(question) }
+            // Its frames bypass this handler, and none may come before the welcome.
+            if lane == .batch, phase == .open, input.readableBytes > 0 { throw .unexpectedBytes }
             if lane == .snapshot, phase == .open { transport.delegate?.receivingSnapshot(from: peer.node) }
             // What is received may lead to the end of this very connection.
             while phase == .open, let body = try decoder.next(from: &input) {
@@ -150,9 +153,9 @@ final class IncomingConnection: ChannelInboundHandler {
     /// The lane is known: from here on bytes are TLS' if there is TLS, and another loop's if the lane has one.
     ///
     /// - Returns: whether `rest`, what came behind the opening, is still to be read here.
-    private func begin(_ context: ChannelHandlerContext, _ rest: inout ByteBuffer) -> Bool {
+    private func begin(_ context: ChannelHandlerContext, _ rest: inout ByteBuffer, stripe: Int) -> Bool {
         guard transport.lanes.contains(lane) else {
-            transport.move(self, context.channel, rest)
+            transport.move(self, context.channel, rest, stripe: stripe)
             return false
         }
         phase = .handshaking
@@ -202,7 +205,16 @@ final class IncomingConnection: ChannelInboundHandler {
         decoder = PeerFrameDecoder(
             byteCountMax: transport.settings.frameByteCountMax[lane], copies: lane == .body && belowTLS != nil)
         phase = .open
-        answer(.welcome(lane), versions: version...version, as: transport.identity, to: peer)
+        var key = lane == .control && belowTLS != nil ? transport.tls?.laneKey?.bytes : nil
+        if lane == .batch {
+            let fresh = belowTLS == nil ? nil : SymmetricKey(size: .bits256)
+            key = unsafe fresh?.withUnsafeBytes { unsafe Array($0) }
+            let frames = BatchFrameDecoder(key: fresh, byteCountMax: transport.settings.frameByteCountMax[lane])
+            do {
+                try context?.pipeline.syncOperations.addHandler(BatchReader(frames, of: self, transport), position: .first)
+            } catch { return close() }
+        }
+        answer(.welcome(lane), versions: version...version, as: transport.identity, to: peer, key: key)
     }
 
     /// Says nothing that the dialler has not said itself, but why: a stranger that guesses does not learn what would let it in.
@@ -215,11 +227,12 @@ final class IncomingConnection: ChannelInboundHandler {
     }
 
     private func answer(
-        _ kind: PeerHandshake.Kind, versions: ClosedRange<UInt16>, as sender: PeerIdentity, to dialler: PeerIdentity
+        _ kind: PeerHandshake.Kind, versions: ClosedRange<UInt16>, as sender: PeerIdentity, to dialler: PeerIdentity,
+        key: [UInt8]? = nil
     ) {
         var answer = PeerHandshake(
             kind, versions: versions, sender: sender, receiverNode: dialler.node, receiverIncarnation: dialler.incarnation)
-        if kind == .welcome(.control), belowTLS != nil { answer.laneKey = transport.tls?.laneKey?.bytes }
+        answer.laneKey = key
         context?.writeAndFlush(wrapOutboundOut(answer.encoded()), promise: nil)
     }
 
@@ -227,7 +240,7 @@ final class IncomingConnection: ChannelInboundHandler {
     func close() {
         guard phase != .closed else { return }
         // A client in its handshake would not answer a farewell of TLS, and until then the connection would count.
-        let end = phase != .open ? belowTLS ?? context : context
+        let end = phase != .open || lane == .batch ? belowTLS ?? context : context
         phase = .closed
         timeout?.cancel()
         end?.close(promise: nil)

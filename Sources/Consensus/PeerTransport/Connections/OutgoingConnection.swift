@@ -1,4 +1,6 @@
+import Crypto
 import NIOCore
+import Synchronization
 
 /// Why a dial came to no connection, where no other error says so.
 enum PeerDialFault: Error {
@@ -52,6 +54,9 @@ final class OutgoingConnection: ChannelInboundHandler {
 
     private var phase = Phase.opening
     private var context: ChannelHandlerContext?
+    /// On the batch lane, TLS only carries the handshake. The frames are written behind it.
+    var belowTLS: ChannelHandlerContext?
+    private var batches = BatchFrameEncoder(key: nil)
     private var reader = PeerHandshakeReader()
     private var timeout: Scheduled<Void>?
 
@@ -102,6 +107,7 @@ final class OutgoingConnection: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         timeout?.cancel()
         self.context = nil
+        belowTLS = nil
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -133,6 +139,10 @@ final class OutgoingConnection: ChannelInboundHandler {
                 return transport.failed(self, PeerDialFault.otherVersionThanLeading)
             }
             if lane == .control, transport.tls?.laneKey != nil { laneKey = answer.laneKey }
+            if lane == .batch {
+                guard (answer.laneKey == nil) == (belowTLS == nil) else { throw .malformedHandshake }
+                batches = BatchFrameEncoder(key: answer.laneKey.map { SymmetricKey(data: $0) })
+            }
             open(answer.sender, version)
         }
     }
@@ -142,6 +152,7 @@ final class OutgoingConnection: ChannelInboundHandler {
         self.peer = peer
         self.version = version
         phase = .open
+        if route.lane == .batch { transport.stripePeers.withLock { _ = $0.insert(route.node) } }
         transport.opened(self, peer, version)
         let waiting = early
         early = []
@@ -156,17 +167,18 @@ final class OutgoingConnection: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if phase == .opening { transport.logTrouble(self, error) }
-        context.close(promise: nil)
+        (belowTLS ?? context).close(promise: nil)
     }
 
     /// Ends it without a word to the owner.
     func close() {
         guard phase != .closed else { return }
+        if route.lane == .batch, phase == .open { transport.stripePeers.withLock { _ = $0.remove(route.node) } }
         phase = .closed
         timeout?.cancel()
         transport.dropped(early.count, on: route)
         early = []
-        context?.close(promise: nil)
+        (belowTLS ?? context)?.close(promise: nil)
     }
 
     // MARK: Frames
@@ -175,10 +187,7 @@ final class OutgoingConnection: ChannelInboundHandler {
     ///   encoded.
     func send(_ body: ByteBuffer, _ rest: ByteBuffer?) -> Bool {
         let byteCount = PeerFrame.headerByteCount + body.readableBytes + (rest?.readableBytes ?? 0)
-        let settings = transport.settings
-        guard phase != .closed, version != nil, queued.frameCount < settings.queueCountMax[route.lane],
-            queued.byteCount == 0 || queued.byteCount + byteCount <= settings.queueByteCountMax[route.lane]
-        else { return false }
+        guard phase != .closed, version != nil, hasRoom(for: byteCount) else { return false }
         queued.frameCount += 1
         queued.byteCount += byteCount
         guard phase == .open else {
@@ -191,6 +200,31 @@ final class OutgoingConnection: ChannelInboundHandler {
             transport.marked.append(self)
         }
         return true
+    }
+
+    /// Sends a frame of the batch lane at once. - Returns: false if it is dropped, because too much is waiting.
+    func send(_ head: ByteBuffer, _ payload: inout BatchPayload) -> Bool {
+        guard let context = belowTLS ?? context, hasRoom(for: head.readableBytes + payload.plaintext.readableBytes) else {
+            return false
+        }
+        let (front, rest) = batches.encode(head, &payload)
+        let load = Load(frameCount: 1, byteCount: front.readableBytes + rest.readableBytes)
+        queued.frameCount += 1
+        queued.byteCount += load.byteCount
+        route.traffic.framesSent += 1
+        route.traffic.bytesSent += UInt64(load.byteCount)
+        let hasPayload = rest.readableBytes > 0
+        if hasPayload { context.write(wrapOutboundOut(front), promise: nil) }
+        context.writeAndFlush(wrapOutboundOut(hasPayload ? rest : front)).assumeIsolated().whenComplete { [self] _ in
+            dequeue(load)
+        }
+        return true
+    }
+
+    @inline(__always)
+    private func hasRoom(for byteCount: Int) -> Bool {
+        queued.frameCount < transport.settings.queueCountMax[route.lane]
+            && (queued.byteCount == 0 || queued.byteCount + byteCount <= transport.settings.queueByteCountMax[route.lane])
     }
 
     private func write(_ body: ByteBuffer, _ rest: ByteBuffer?) {

@@ -18,7 +18,7 @@ package struct PeerHandshake: Sendable, Hashable {
     package var receiverNode: UInt64
     /// Nil: the sender does not know.
     package var receiverIncarnation: UInt64?
-    /// In a welcome: the bytes of the `LaneKey` for the other lanes.
+    /// In a welcome on the control lane, the bytes of the `LaneKey` for the other lanes. On the batch lane, the key of its frames.
     package var laneKey: [UInt8]?
 
     package init(

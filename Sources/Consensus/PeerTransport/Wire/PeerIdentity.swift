@@ -20,8 +20,10 @@ package enum PeerLane: UInt8, Sendable, Hashable, CaseIterable {
     case log = 1
     /// Chunks of snapshots.
     case snapshot = 2
-    /// Bodies of objects that are not in the log.
+    /// Questions and answers about bodies that are not in the log.
     case body = 3
+    /// Their bytes, in `BatchFrame`s. It has several connections, called stripes.
+    case batch = 4
 }
 
 /// One value for each lane.
@@ -30,17 +32,20 @@ package struct PeerLanes<Value> {
     package var log: Value
     package var snapshot: Value
     package var body: Value
+    package var batch: Value
 
-    package init(control: Value, log: Value, snapshot: Value, body: Value) {
+    package init(control: Value, log: Value, snapshot: Value, body: Value, batch: Value) {
         self.control = control
         self.log = log
         self.snapshot = snapshot
         self.body = body
+        self.batch = batch
     }
 
     package init(_ value: (PeerLane) throws -> Value) rethrows {
         self.init(
-            control: try value(.control), log: try value(.log), snapshot: try value(.snapshot), body: try value(.body))
+            control: try value(.control), log: try value(.log), snapshot: try value(.snapshot), body: try value(.body),
+            batch: try value(.batch))
     }
 
     package subscript(lane: PeerLane) -> Value {
@@ -50,6 +55,7 @@ package struct PeerLanes<Value> {
             case .log: log
             case .snapshot: snapshot
             case .body: body
+            case .batch: batch
             }
         }
         set {
@@ -58,6 +64,7 @@ package struct PeerLanes<Value> {
             case .log: log = newValue
             case .snapshot: snapshot = newValue
             case .body: body = newValue
+            case .batch: batch = newValue
             }
         }
     }

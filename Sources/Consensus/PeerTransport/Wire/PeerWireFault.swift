@@ -7,6 +7,8 @@ package enum PeerWireFault: Error, Sendable, Hashable {
     case emptyFrame
     case frameTooLong(byteCount: UInt32, max: Int)
     case wrongChecksum
+    /// A sealed frame that was altered, repeated or moved.
+    case notAuthentic
     /// A body that the receiver cannot read.
     case unreadableBody
     /// Bytes where none may come: an acceptor sends nothing after its answer.

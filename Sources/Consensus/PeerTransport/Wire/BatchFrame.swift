@@ -1,0 +1,133 @@
+import AESGCM
+import AlignedBuffers
+package import Crypto
+package import NIOCore
+
+/// A frame of the batch lane: a short head, and a payload that is the same for all peers (docs/formats/peer-frames.md).
+///
+/// Between nodes that use TLS, the payload is sealed once, under a key that serves nothing else. That key travels in the head, which is
+/// sealed under the connection's key and the frame's number. A payload thus opens only beside its head, and a head only in its place.
+package enum BatchFrame {
+    /// The lengths of the head and of the payload.
+    package static let prefixByteCount = 8
+    fileprivate static let keyByteCount = 32
+
+    fileprivate static func nonce(_ number: UInt64) -> [UInt8] {
+        (0..<12).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
+    }
+}
+
+/// The payload of frames to several peers.
+package struct BatchPayload {
+    package let plaintext: ByteBuffer
+    fileprivate lazy var sealed: (key: SymmetricKey, bytes: ByteBuffer) = {
+        let key = SymmetricKey(size: .bits256)
+        var bytes = ByteBuffer(alignedCapacity: plaintext.readableBytes + SymmetricKey.tagByteCount)
+        key.seal(plaintext, nonce: BatchFrame.nonce(0), header: [], to: &bytes)
+        return (key, bytes)
+    }()
+
+    package init(_ plaintext: ByteBuffer) { self.plaintext = plaintext }
+}
+
+/// Makes the frames of one connection.
+package struct BatchFrameEncoder {
+    private let key: SymmetricKey?
+    private var number: UInt64 = 0
+
+    /// - Parameter key: nil on a connection without TLS.
+    package init(key: SymmetricKey?) { self.key = key }
+
+    /// - Returns: the two parts of the frame. The second is shared with the frames to other peers.
+    package mutating func encode(_ head: ByteBuffer, _ payload: inout BatchPayload) -> (front: ByteBuffer, rest: ByteBuffer) {
+        var front = ByteBufferAllocator().buffer(capacity: 64 + head.readableBytes)
+        front.writeMultipleIntegers(UInt32(head.readableBytes), UInt32(payload.plaintext.readableBytes), endianness: .little)
+        guard let key else {
+            front.writeImmutableBuffer(head)
+            front.writeInteger(front.checksum, endianness: .little)
+            return (front, payload.plaintext)
+        }
+        var (secret, rest) = (head, ByteBuffer())
+        if payload.plaintext.readableBytes > 0 {
+            _ = unsafe payload.sealed.key.withUnsafeBytes { unsafe secret.writeBytes($0) }
+            rest = payload.sealed.bytes
+        }
+        key.seal(secret, nonce: BatchFrame.nonce(number), header: Array(buffer: front), to: &front)
+        number += 1
+        return (front, rest)
+    }
+}
+
+/// Takes the frames of one connection off what arrives. A payload gets aligned memory of its own once its head has proven sound, and is
+/// opened in place.
+package struct BatchFrameDecoder {
+    private struct Head {
+        var bytes: ByteBuffer
+        var payloadKey: SymmetricKey?
+        /// As it is on the wire.
+        var payloadByteCount: Int
+    }
+
+    private let key: SymmetricKey?
+    private let byteCountMax: Int
+    private var number: UInt64 = 0
+    private var front = ByteBuffer()
+    private var head: Head?
+    private var payload = ByteBuffer()
+
+    /// - Parameter byteCountMax: of a head, and of a payload.
+    package init(key: SymmetricKey?, byteCountMax: Int) { (self.key, self.byteCountMax) = (key, byteCountMax) }
+
+    /// Whether a payload has begun to arrive.
+    package var isInPayload: Bool { head != nil }
+
+    /// - Parameter input: what has arrived; what the frame takes is taken off it.
+    /// - Returns: a frame, or nil while there is more to come. Not to be called again once it has thrown.
+    package mutating func next(from input: inout ByteBuffer) throws(PeerWireFault) -> (head: ByteBuffer, payload: ByteBuffer)? {
+        if head == nil {
+            head = try nextHead(from: &input)
+            if let count = head?.payloadByteCount, count > 0 { payload = ByteBuffer(alignedCapacity: count) }
+        }
+        guard let found = head else { return nil }
+        payload.fill(upTo: found.payloadByteCount, from: &input)
+        guard payload.readableBytes == found.payloadByteCount else { return nil }
+        if let key = found.payloadKey, !key.open(inPlace: &payload, nonce: BatchFrame.nonce(0), header: []) {
+            throw .notAuthentic
+        }
+        head = nil
+        return (found.bytes, exchange(&payload, with: ByteBuffer()))
+    }
+
+    private mutating func nextHead(from input: inout ByteBuffer) throws(PeerWireFault) -> Head? {
+        front.fill(upTo: BatchFrame.prefixByteCount, from: &input)
+        guard let headLength = front.getInteger(at: 0, endianness: .little, as: UInt32.self),
+            let payloadLength = front.getInteger(at: 4, endianness: .little, as: UInt32.self)
+        else { return nil }
+        guard headLength > 0 else { throw .emptyFrame }
+        guard max(headLength, payloadLength) <= byteCountMax else {
+            throw .frameTooLong(byteCount: max(headLength, payloadLength), max: byteCountMax)
+        }
+        let keyByteCount = payloadLength > 0 ? BatchFrame.keyByteCount : 0
+        let proofByteCount = key == nil ? 4 : keyByteCount + SymmetricKey.tagByteCount
+        let byteCount = BatchFrame.prefixByteCount + Int(headLength) + proofByteCount
+        front.fill(upTo: byteCount, from: &input)
+        guard front.readableBytes == byteCount else { return nil }
+        var bytes = exchange(&front, with: ByteBuffer())
+        guard let key else {
+            let checksum = bytes.getInteger(at: byteCount - proofByteCount, endianness: .little, as: UInt32.self)
+            bytes.moveWriterIndex(to: byteCount - proofByteCount)
+            guard checksum == bytes.checksum else { throw .wrongChecksum }
+            bytes.moveReaderIndex(to: BatchFrame.prefixByteCount)
+            return Head(bytes: bytes, payloadByteCount: Int(payloadLength))
+        }
+        guard let prefix = bytes.readBytes(length: BatchFrame.prefixByteCount),
+            key.open(inPlace: &bytes, nonce: BatchFrame.nonce(number), header: prefix),
+            let message = bytes.readSlice(length: Int(headLength))
+        else { throw .notAuthentic }
+        number += 1
+        guard payloadLength > 0 else { return Head(bytes: message, payloadByteCount: 0) }
+        return Head(
+            bytes: message, payloadKey: SymmetricKey(data: Array(buffer: bytes)),
+            payloadByteCount: Int(payloadLength) + SymmetricKey.tagByteCount)
+    }
+}
