@@ -7,7 +7,7 @@ package import ReplicaCore
 package struct BodyPeers: Sendable {
     /// A window for each 8 ms of the round trip carries 130 MB a second.
     private static let millisecondsPerWindow: UInt64 = 8
-    /// Below what a receiver tolerates (`IncomingBody`).
+    /// With the spare ones, it stays below the 16 MiB that release 1.0.0 tolerates.
     private static let windowCountMax = 12
 
     package let node: NodeID

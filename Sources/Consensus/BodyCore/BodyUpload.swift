@@ -11,9 +11,8 @@ package import ReplicaCore
 ///                       └───────────────► failed           no quorum left: the upload has failed
 /// ```
 ///
-/// A write waits for the slowest of a quorum, briefly for other voters, and never for learners. A replica that falls too far behind is
-/// given up, and repairs itself later. The node that receives the client's bytes is a replica like the others: the upload goes on if its
-/// own disk fails.
+/// A batch waits for the slowest of a quorum, briefly for other voters, and never for learners. A replica that falls too far behind is
+/// given up, and repairs itself later. The node that receives the client's bytes paces its own disk, and the upload goes on if that fails.
 package struct BodyUpload: Sendable {
     package enum Requirement: Sendable, Hashable {
         case majority
@@ -34,15 +33,13 @@ package struct BodyUpload: Sendable {
         /// Bytes that its store has taken.
         package fileprivate(set) var accepted: UInt64 = 0
         package fileprivate(set) var phase = Phase.receiving
-        /// When it last took something, or was given something after it had taken all.
-        fileprivate var movedAt: ClockReading
         fileprivate var hasStalled = false
         fileprivate var windowCount = 1
     }
 
     /// What the writer of the client's bytes waits for.
     package enum Condition: Sendable, Hashable {
-        /// There is room for more.
+        /// The batch that it has offered is on its way.
         case room
         /// A quorum holds the body.
         case quorum
@@ -50,6 +47,8 @@ package struct BodyUpload: Sendable {
 
     /// What the node is to do.
     package enum Action: Sendable, Equatable {
+        /// The batch that was offered goes to these peers.
+        case send(to: [NodeID])
         /// Its own log says that the replica is given up; nil: it is too slow.
         case gaveUp(NodeID, BodyFailure?)
         /// The peer forgets what it has taken.
@@ -73,8 +72,10 @@ package struct BodyUpload: Sendable {
     /// Bytes given to the replicas.
     package private(set) var sent: UInt64 = 0
     package private(set) var isFinishing = false
-    /// The node's uploads in progress, this one included.
-    package var concurrentCount = 1
+    /// The batch that waits for room.
+    private var offered: (byteCount: UInt64, isLast: Bool)?
+    /// It waits only for voters that a quorum does not need.
+    private var isHeldUp = false
     private var waiting: Condition?
     /// The writer knows that a quorum holds it.
     private var isTold = false
@@ -87,7 +88,7 @@ package struct BodyUpload: Sendable {
     ///   - windows: from `BodyPeers.receivers`. Nil gives every member one.
     package init(
         _ id: BodyID, by node: NodeID, in configuration: Configuration, requirement: Requirement,
-        settings: BodyUploadSettings, windows: [NodeID: Int]? = nil, at now: ClockReading
+        settings: BodyUploadSettings, windows: [NodeID: Int]? = nil
     ) {
         self.id = id
         self.node = node
@@ -96,15 +97,15 @@ package struct BodyUpload: Sendable {
         self.settings = settings
         patience = settings.patienceMilliseconds
         replicas = configuration.members.compactMap { member -> Replica? in
-            guard let windows else { return Replica(node: member, movedAt: now) }
-            if let count = windows[member] { return Replica(node: member, movedAt: now, windowCount: count) }
+            guard let windows else { return Replica(node: member) }
+            if let count = windows[member] { return Replica(node: member, windowCount: count) }
             // A voter that is left out still counts in `chanceOfResending`.
-            return configuration.hasVoter(member) ? Replica(node: member, phase: .failed(.unreachable), movedAt: now) : nil
+            return configuration.hasVoter(member) ? Replica(node: member, phase: .failed(.unreachable)) : nil
         }
     }
 
     /// What has come of all that happened since the last call.
-    package mutating func takeActions() -> [Action] {
+    mutating func takeActions() -> [Action] {
         defer { actions = [] }
         return actions
     }
@@ -117,29 +118,20 @@ package struct BodyUpload: Sendable {
     /// Bytes that a majority of the voters has yet to take. Those for a distant voter count less, since most are merely in flight.
     package var backlog: UInt64 {
         let voters = replicas.filter { $0.phase.failure == nil && configuration.hasVoter($0.node) }
-        let lags = voters.map { (sent - $0.accepted) / UInt64(max(1, $0.windowCount)) }.sorted()
+        let all = sent + (offered?.byteCount ?? 0)
+        let lags = voters.map { $0.node == node ? 0 : (all - $0.accepted) / UInt64(max(1, $0.windowCount)) }.sorted()
         return lags.isEmpty ? 0 : lags[lags.count / 2]
     }
 
     // MARK: The writer
 
-    package mutating func send(byteCount: Int, at now: ClockReading) {
-        let before = sent
-        change({ $0.accepted == before }) { $0.movedAt = now }
-        sent = before + UInt64(byteCount)
-    }
-
-    /// All has been sent; the replicas are asked to make it durable.
-    package mutating func finish(at now: ClockReading) {
-        isFinishing = true
-        change({ _ in true }) { $0.movedAt = now }
+    mutating func offer(byteCount: Int, isLast: Bool) {
+        precondition(offered == nil && !isFinishing, "a writer waits until its batch is sent")
+        offered = (UInt64(byteCount), isLast)
     }
 
     /// `resume` answers.
-    package mutating func wait(for condition: Condition) {
-        waiting = condition
-        decide()
-    }
+    package mutating func wait(for condition: Condition) { waiting = condition }
 
     /// The node is cut off, so the writer need not wait until each replica has stalled.
     package mutating func endWait() { resume(.failure(.cutOff)) }
@@ -170,49 +162,39 @@ package struct BodyUpload: Sendable {
     // MARK: The replicas
 
     /// The replica's store has taken that many bytes.
-    package mutating func accepted(_ byteCount: UInt64, by node: NodeID, at now: ClockReading) {
+    mutating func accepted(_ byteCount: UInt64, by node: NodeID) {
         guard byteCount <= sent else { return failed(on: node, .protocolViolation) }
-        change({ $0.node == node && $0.accepted < byteCount }) { replica in
-            replica.accepted = byteCount
-            replica.movedAt = now
-        }
-        decide()
+        change({ $0.node == node && $0.accepted < byteCount }) { $0.accepted = byteCount }
     }
 
+    /// This node's own file may be durable before the last batch has left.
     package mutating func durable(on node: NodeID) {
-        guard isFinishing else { return failed(on: node, .protocolViolation) }
+        guard isFinishing || node == self.node else { return failed(on: node, .protocolViolation) }
         let all = sent
         change({ $0.node == node }) { replica in
             replica.accepted = all
             replica.phase = .durable
         }
-        decide()
     }
 
-    package mutating func failed(on node: NodeID, _ failure: BodyFailure) {
-        giveUp([node], failure)
-        decide()
+    /// - Parameter isAware: the replica has said so itself, and needs no abort.
+    package mutating func failed(on node: NodeID, _ failure: BodyFailure, isAware: Bool = false) {
+        giveUp([node], failure, isAware: isAware)
     }
 
-    /// - Parameter milliseconds: since the last time.
-    package mutating func tick(after milliseconds: UInt64, at now: ClockReading) {
-        let stalled = replicas.filter { replica in
-            (isFinishing || replica.accepted < sent)
-                && now.milliseconds(since: replica.movedAt) >= settings.stallMilliseconds
-        }
-        change({ stalled.contains($0) }) { $0.hasStalled = true }
-        giveUp(stalled.map(\.node), nil)
-        // A write that a quorum has room for waits for the others.
-        if waiting == .room, hasRoom { patience -= min(patience, milliseconds) }
-        decide()
+    mutating func stalled(_ node: NodeID) {
+        change({ $0.node == node }) { $0.hasStalled = true }
+        giveUp([node], nil)
     }
+
+    mutating func waited(_ milliseconds: UInt64) { if isHeldUp { patience -= min(patience, milliseconds) } }
 
     /// - Parameter failure: nil: they are too slow.
-    private mutating func giveUp(_ nodes: [NodeID], _ failure: BodyFailure?) {
+    private mutating func giveUp(_ nodes: [NodeID], _ failure: BodyFailure?, isAware: Bool = false) {
         for place in replicas.indices where replicas[place].phase == .receiving && nodes.contains(replicas[place].node) {
             replicas[place].phase = .failed(failure ?? .unreachable)
             actions.append(.gaveUp(replicas[place].node, failure))
-            if replicas[place].node != node { actions.append(.abort(replicas[place].node)) }
+            if replicas[place].node != node, !isAware { actions.append(.abort(replicas[place].node)) }
         }
     }
 
@@ -225,23 +207,49 @@ package struct BodyUpload: Sendable {
 
     // MARK: Decisions
 
-    /// Lets the writer go on if it may.
-    private mutating func decide() {
+    /// Sends the batch that waits, and lets the writer go on, if they may.
+    mutating func decide(_ stream: BodyStream, _ credit: inout BodyCredit, at now: ClockReading) {
+        guard actions.last != .end else { return }
+        if let (byteCount, isLast) = offered, outcome != .lost, makeRoom(&credit, at: now) {
+            (offered, sent, isFinishing) = (nil, sent + byteCount, isLast)
+            let peers = receivers
+            for peer in peers { credit.spend(byteCount, isLast: isLast, on: stream, id, to: peer, at: now) }
+            actions.append(.send(to: peers))
+        }
         switch outcome {
         case .lost: resume(.failure(error))
-        case .won:
+        case .won where isFinishing:
             if waiting != nil { isTold = true }
             resume(.success(replicas.filter { $0.phase == .durable }.map(\.node)))
-        case .pending:
-            // The next bytes may be sent when a quorum has room, and the others have, or were waited for long enough.
-            guard waiting == .room, hasRoom else { break }
-            let behind = replicas.filter { $0.phase == .receiving && !hasRoom($0) }.map(\.node)
-            if patience > 0, behind.contains(where: { configuration.hasVoter($0) }) { break }
-            giveUp(behind, nil)
-            resume(.success([]))
+        case .won, .pending: if waiting == .room, offered == nil { resume(.success([])) }
         }
         // The others may still get there; when all have, nothing is left to do.
         if isTold, !replicas.contains(where: { $0.phase == .receiving }) { actions.append(.end) }
+    }
+
+    /// Whether the next batch may be sent: a quorum has room, and the others have, or were waited for long enough and are given up.
+    private mutating func makeRoom(_ credit: inout BodyCredit, at now: ClockReading) -> Bool {
+        isHeldUp = false
+        let behind = replicas.filter {
+            $0.phase == .receiving && $0.node != node && (spareByteCount(of: $0) == 0 || !credit.isLeft(with: $0.node))
+        }
+        guard !behind.isEmpty else { return true }
+        let voters = behind.filter { configuration.hasVoter($0.node) }
+        if !voters.isEmpty {
+            // While the others are busy with what they have, waiting costs nothing.
+            let hurry = vote { replica in
+                replica.phase.failure == nil
+                    && (replica.node == node
+                        || spareByteCount(of: replica) * 2 >= windowByteCount(of: replica)
+                            && credit.isAmple(with: replica.node))
+            }
+            guard hurry == .won else { return false }
+            isHeldUp =
+                patience > 0 && voters.contains { credit.isLeft(with: $0.node) || credit.isPatient(with: $0.node, at: now) }
+            if isHeldUp { return false }
+        }
+        giveUp(behind.map(\.node), nil)
+        return true
     }
 
     private mutating func resume(_ result: Result<[NodeID], EngineError>) {
@@ -266,12 +274,12 @@ package struct BodyUpload: Sendable {
         }
     }
 
-    /// Whether a quorum has room for more.
-    private var hasRoom: Bool { vote { $0.phase.failure != nil ? false : hasRoom($0) ? true : nil } == .won }
+    private func windowByteCount(of replica: Replica) -> UInt64 {
+        UInt64((replica.windowCount + settings.spareWindowCount) * settings.windowByteCount)
+    }
 
-    private func hasRoom(_ replica: Replica) -> Bool {
-        let count = min(replica.windowCount, max(1, settings.sharedWindowCount / concurrentCount))
-        return sent - replica.accepted < UInt64(count * settings.windowByteCount)
+    private func spareByteCount(of replica: Replica) -> UInt64 {
+        windowByteCount(of: replica) - min(windowByteCount(of: replica), sent - replica.accepted)
     }
 
     /// What the writer is told when no quorum is left.
@@ -287,13 +295,15 @@ package struct BodyUpload: Sendable {
 
 /// How far replicas may fall behind.
 package struct BodyUploadSettings: Sendable, Hashable {
-    /// Bytes given to a replica that its store has not taken. A distant one gets several windows.
+    /// Bytes of one upload that a replica has been given and has not written. A distant one gets several windows.
     package var windowByteCount = 1 << 20
-    /// Concurrent uploads share this many, but each has at least one. It is a third of what the transport queues for a peer.
-    package var sharedWindowCount = 32
+    /// Each gets so many more, to keep its disk busy.
+    package var spareWindowCount = 3
+    /// The same for all uploads together, unless the peer grants less.
+    package var creditByteCount: UInt64 = 32 << 20
     /// For so long all writes of an upload together wait for voters that a quorum does not need.
     package var patienceMilliseconds: UInt64 = 500
-    /// A replica that takes nothing for so long has failed.
+    /// A replica that makes no progress for so long has failed.
     package var stallMilliseconds: UInt64 = 10_000
 
     package init() {}

@@ -87,13 +87,17 @@ package final class PeerTransport: @unchecked Sendable {
 
     /// - Parameters:
     ///   - bulkLoop: where the lanes of snapshots and bodies have their connections; nil: on `eventLoop`, as all.
-    ///   - batchLoops: give each stripe of the batch lane its loop. Without them, it has no such lane.
+    ///   - batchLoops: give each stripe of the batch lane its loop. With them, it also offers the version that has this lane.
     ///   - tls: nil: plain TCP.
     package convenience init(
         identity: PeerIdentity, eventLoop: any EventLoop, bulkLoop: (any EventLoop)? = nil,
         batchLoops: (any EventLoopGroup)? = nil,
         settings: PeerTransportSettings = PeerTransportSettings(), tls: PeerTransportTLS? = nil, logger: Logger
     ) {
+        var settings = settings
+        if batchLoops != nil, settings.versions.upperBound < BatchLane.versionMin {
+            settings.versions = settings.versions.lowerBound...BatchLane.versionMin
+        }
         let bulk = bulkLoop.map {
             PeerTransport(
                 lanes: [.snapshot, .body], isBulk: true, bulk: nil, identity: identity, eventLoop: $0,

@@ -3,6 +3,7 @@ import BodyIdentity
 import Logging
 import NIOCore
 import ObjectDataStore
+import PeerTransport
 import Raft
 import ReplicaCore
 
@@ -180,7 +181,7 @@ extension BodyExchange {
                 switch answer {
                 case .success(let (reader, bytes)):
                     served.keep(reader, at: BootClock.now)
-                    send(.bytes(bytes), to: peer)
+                    send(.bytes(bytes), to: [peer], stripe: BatchLane.stripe(for: request))
                 case .failure(let failure):
                     served.remove(id)
                     send(.readFailed(request: request, failure), to: peer)
@@ -200,7 +201,7 @@ extension BodyExchange {
             let bytes = try await reader.read(at: offset, maxByteCount: byteCount)
             let answer = BodyBytes(
                 request: request, length: reader.body.length, tableChecksum: reader.tableChecksum, offset: offset,
-                blockChecksums: BodyBytes.blockChecksums(bytes, id, offset: offset), bytes: bytes)
+                blockChecksums: ObjectDataWriter.blockChecksums(of: bytes, id, offset: offset), bytes: bytes)
             return .success((reader, answer))
         } catch {
             if case .damaged = error { ledger.suspect(id) }
@@ -210,15 +211,10 @@ extension BodyExchange {
 }
 
 extension BodyBytes {
-    static func blockChecksums(_ bytes: ByteBuffer, _ id: BodyID, offset: UInt64) -> [UInt32] {
-        let first = offset / UInt64(BodyFormat.blockByteCount)
-        return unsafe bytes.withUnsafeReadableBytes { unsafe BodyFormat.blockChecksums($0, id: id, firstBlock: first) }
-    }
-
     /// Whether it is what was asked for, each block in its place.
     fileprivate func isOf(_ id: BodyID, offset: UInt64, byteCount: Int) -> Bool {
         self.offset == offset && length > offset
             && UInt64(bytes.readableBytes) == min(UInt64(byteCount), length - offset)
-            && blockChecksums == Self.blockChecksums(bytes, id, offset: offset)
+            && blockChecksums == ObjectDataWriter.blockChecksums(of: bytes, id, offset: offset)
     }
 }

@@ -14,85 +14,59 @@ struct OutgoingBody {
     /// Its task waits for one thing at a time.
     typealias Writer = CheckedContinuation<Result<[NodeID], EngineError>, Never>
 
-    var upload: BodyUpload
     var writer: Writer?
+    /// The batch that waits for credit.
+    var offered: BodyBatch?
 }
 
 /// Sending: the client's bytes go to all receivers at once, at the pace of the slowest of a quorum.
 extension BodyExchange {
     // MARK: For the writer, from its task
 
-    /// Opens the stream of a new body. - Throws: `.unavailable` while there is no cluster.
-    func begin(_ id: BodyID, _ requirement: BodyUpload.Requirement, isRepeat: Bool = false) async throws(EngineError)
-        -> BodyMessage.Stream
-    {
-        let stream: BodyMessage.Stream? = await withCheckedContinuation { caller in
-            loop.execute { [self] in
-                guard !isClosed, !configuration.voters.isEmpty else { return caller.resume(returning: nil) }
-                let stream = nextNumber()
+    /// Has a batch sent as soon as the peers have room. The first one opens the stream. The writer waits before it offers the next.
+    func offer(_ batch: BodyBatch, on stream: BodyStream, _ requirement: BodyUpload.Requirement, isRepeat: Bool = false) {
+        loop.execute { [self] in
+            if batch.offset == 0, !isClosed, !configuration.voters.isEmpty {
                 let windows = peers.receivers(
-                    of: id, includingAllVoters: isRepeat || requirement == .all, isConnected: isConnected
+                    of: batch.id, includingAllVoters: isRepeat || requirement == .all, isConnected: isConnected
                 )
                 .filter { laggards[$0.key] == nil || configuration.hasVoter($0.key) }
                 let upload = BodyUpload(
-                    id, by: node, in: configuration, requirement: requirement, settings: settings.upload, windows: windows,
-                    at: BootClock.now)
-                uploads[stream] = OutgoingBody(upload: upload)
-                sendToReceivers(of: stream, .open(stream, id))
-                caller.resume(returning: stream)
+                    batch.id, by: node, in: configuration, requirement: requirement, settings: settings.upload, windows: windows
+                )
+                sender.begin(upload, as: stream)
+                uploads[stream] = OutgoingBody()
             }
-        }
-        guard let stream else { throw EngineError(.unavailable, "this node is not in a cluster yet, or is stopping") }
-        return stream
-    }
-
-    /// Sends bytes to all peers that still receive.
-    func send(_ bytes: ByteBuffer, on stream: BodyMessage.Stream) {
-        loop.execute { [self] in
-            guard let offset = uploads[stream]?.upload.sent else { return }
-            uploads[stream]?.upload.send(byteCount: bytes.readableBytes, at: BootClock.now)
-            sendToReceivers(of: stream, .data(stream, offset: offset, bytes))
+            uploads[stream]?.offered = batch
+            withSender { $0.offer(byteCount: batch.bytes.readableBytes, isLast: batch.isLast, on: stream, at: $1) }
         }
     }
 
-    /// All bytes were sent.
-    func finish(_ stream: BodyMessage.Stream, tableChecksum: UInt32) {
-        loop.execute { [self] in
-            guard let length = uploads[stream]?.upload.sent else { return }
-            uploads[stream]?.upload.finish(at: BootClock.now)
-            sendToReceivers(of: stream, .finish(stream, length: length, tableChecksum: tableChecksum))
-        }
-    }
-
-    /// This node's own store has taken all that was sent.
-    func acceptedHere(_ stream: BodyMessage.Stream) {
-        loop.execute { [self] in change(stream) { $0.accepted($0.sent, by: node, at: BootClock.now) } }
-    }
-
-    func durableHere(_ stream: BodyMessage.Stream) {
-        loop.execute { [self] in change(stream) { $0.durable(on: node) } }
-    }
-
-    func failedHere(_ stream: BodyMessage.Stream, _ failure: BodyFailure) {
+    func failedHere(_ stream: BodyStream, _ failure: BodyFailure) {
         loop.execute { [self] in change(stream) { $0.failed(on: node, failure) } }
     }
 
-    /// Returns when the writer may go on. - Returns: which nodes hold the body durably, if it has waited for a quorum of them.
-    private func wait(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError) -> [NodeID] {
+    /// Returns when the writer may go on. It waits for a quorum only once its own file is durable, or has failed.
+    /// - Returns: which nodes hold the body durably, if it has waited for a quorum of them.
+    private func wait(for condition: BodyUpload.Condition, _ stream: BodyStream) async throws(EngineError) -> [NodeID] {
         let result = await withCheckedContinuation { (writer: OutgoingBody.Writer) in
             loop.execute { [self] in
                 guard uploads[stream] != nil else {
-                    return writer.resume(returning: .failure(EngineError(.unavailable, "the node is stopping")))
+                    let error = EngineError(.unavailable, "this node is not in a cluster yet, or is stopping")
+                    return writer.resume(returning: .failure(error))
                 }
                 uploads[stream]?.writer = writer
-                change(stream) { $0.wait(for: condition) }
+                change(stream) { upload in
+                    if condition == .quorum { upload.durable(on: node) }
+                    upload.wait(for: condition)
+                }
             }
         }
         return try result.get()
     }
 
     /// As `wait`, but returns nil and ends the stream if it has lost its quorum and a new stream would find one.
-    func waitOrWithdraw(for condition: BodyUpload.Condition, _ stream: BodyMessage.Stream) async throws(EngineError)
+    func waitOrWithdraw(for condition: BodyUpload.Condition, _ stream: BodyStream) async throws(EngineError)
         -> [NodeID]?
     {
         let waiting = Phase.replication.enter()
@@ -102,7 +76,7 @@ extension BodyExchange {
             while true {
                 if isCutOff { throw error }
                 let chance = try? await loop.submit { [self] in
-                    let chance = uploads[stream]?.upload.chanceOfResending(isConnected: isConnected)
+                    let chance = sender.uploads[stream]?.chanceOfResending(isConnected: isConnected)
                     if chance == .won { change(stream) { $0.withdraw() } }
                     return chance
                 }.get()
@@ -117,22 +91,23 @@ extension BodyExchange {
     func sendFile(of body: StoredBody, _ requirement: BodyUpload.Requirement) async throws(EngineError) -> [NodeID]? {
         let reader: ObjectDataReader
         do { reader = try await store.openReader(body) } catch { throw EngineError(error) }
-        let stream = try await begin(body.id, requirement, isRepeat: true)
+        let stream = nextNumber()
         do throws(EngineError) {
             var offset: UInt64 = 0
-            while offset < body.length {
+            while true {
                 let batch: ByteBuffer
                 do { batch = try await reader.read(at: offset, maxByteCount: ObjectDataWriter.batchByteCount) } catch {
                     throw EngineError(error)
                 }
-                offset += UInt64(batch.readableBytes)
-                send(batch, on: stream)
-                acceptedHere(stream)
+                let end = offset + UInt64(batch.readableBytes)
+                let tableChecksum = end == body.length ? reader.tableChecksum : nil
+                offer(
+                    BodyBatch(body.id, offset: offset, batch, tableChecksum: tableChecksum), on: stream, requirement,
+                    isRepeat: true)
+                if end == body.length { return try await waitOrWithdraw(for: .quorum, stream) }
                 guard try await waitOrWithdraw(for: .room, stream) != nil else { return nil }
+                offset = end
             }
-            finish(stream, tableChecksum: reader.tableChecksum)
-            durableHere(stream)
-            return try await waitOrWithdraw(for: .quorum, stream)
         } catch {
             loop.execute { [self] in change(stream) { $0.withdraw() } }
             throw error
@@ -140,7 +115,7 @@ extension BodyExchange {
     }
 
     /// Nothing will refer to the body: all nodes forget what they have taken of it.
-    func abort(_ stream: BodyMessage.Stream, _ id: BodyID) {
+    func abort(_ stream: BodyStream, _ id: BodyID) {
         loop.execute { [self] in
             if uploads[stream] == nil { discardEverywhere([id]) } else { change(stream) { $0.cancel() } }
         }
@@ -149,13 +124,13 @@ extension BodyExchange {
     /// As `abort`, for bodies whose upload is over.
     package func discardEverywhere(_ ids: [BodyID]) {
         loop.execute { [self] in
-            for (stream, outgoing) in uploads where ids.contains(outgoing.upload.id) { change(stream) { $0.cancel() } }
-            for peer in configuration.members where peer != node {
+            for (stream, upload) in sender.uploads where ids.contains(upload.id) { change(stream) { $0.cancel() } }
+            for (stripe, ids) in Dictionary(grouping: ids, by: \.stripe) {
                 for start in stride(from: 0, to: ids.count, by: BodyMessage.discardCountMax) {
-                    send(.discard(Array(ids[start..<min(start + BodyMessage.discardCountMax, ids.count)])), to: peer)
+                    let some = Array(ids[start..<min(start + BodyMessage.discardCountMax, ids.count)])
+                    send(.discard(some), to: configuration.members.filter { $0 != node }, stripe: stripe)
                 }
             }
-            flush()
         }
     }
 
@@ -163,7 +138,7 @@ extension BodyExchange {
     func awaitShortBacklog() async {
         for _ in 0..<40 {
             let backlog: UInt64 = await withCheckedContinuation { caller in
-                loop.execute { [self] in caller.resume(returning: uploads.values.reduce(0) { $0 + $1.upload.backlog }) }
+                loop.execute { [self] in caller.resume(returning: sender.uploads.values.reduce(0) { $0 + $1.backlog }) }
             }
             if backlog <= UInt64(4 * settings.upload.windowByteCount) { return }
             try? await Task.sleep(for: .milliseconds(5))
@@ -172,22 +147,31 @@ extension BodyExchange {
 
     // MARK: On the loop
 
-    private func sendToReceivers(of stream: BodyMessage.Stream, _ message: BodyMessage) {
-        for peer in uploads[stream]?.upload.receivers ?? [] where !send(message, to: peer) {
-            change(stream) { $0.failed(on: peer, .unreachable) }
+    /// Tells the peers which streams go on: on the body lane, where the word is never late, and behind the batches, where it shows losses.
+    func remindPeers() {
+        var reminders: [(peer: NodeID, streams: [(stream: BodyStream, id: BodyID)])] = []
+        withSender { sender, _ in reminders = sender.remind() }
+        for (peer, streams) in reminders where !streams.isEmpty {
+            send(.streams(streams.map(\.stream)), to: peer)
+            guard takesBatches(peer) else { continue }
+            for (stripe, some) in Dictionary(grouping: streams, by: \.id.stripe) {
+                send(.streams(some.map(\.stream)), to: [peer], stripe: stripe)
+            }
         }
-        flushSoon()
     }
 
-    /// Tells an upload what has happened, and does what comes of it.
-    func change(_ stream: BodyMessage.Stream, _ change: (inout BodyUpload) -> Void) {
-        guard var outgoing = uploads[stream] else { return }
-        outgoing.upload.concurrentCount = uploads.count
-        change(&outgoing.upload)
-        let actions = outgoing.upload.takeActions()
-        uploads[stream] = outgoing
-        for action in actions {
-            switch action {
+    private func change(_ stream: BodyStream, _ change: (inout BodyUpload) -> Void) {
+        withSender { $0.change(stream, at: $1, change) }
+    }
+
+    /// Tells the sender what has happened, and does what comes of it.
+    func withSender(_ change: (inout BodySender, ClockReading) -> Void) {
+        change(&sender, BootClock.now)
+        for step in sender.takeSteps() {
+            let (stream, stripe) = (step.stream, step.id.stripe)
+            switch step.action {
+            case .send(let peers):
+                if let batch = uploads[stream]?.offered.take() { send(.batch(stream, batch), to: peers, stripe: stripe) }
             case .gaveUp(let replica, let failure):
                 if !peers.isNear(replica), !configuration.hasVoter(replica) {
                     laggards[replica] = BootClock.now.adding(milliseconds: settings.laggardMilliseconds)
@@ -195,17 +179,14 @@ extension BodyExchange {
                 logger.info(
                     "failed to send a body to a node",
                     metadata: [
-                        "node": "\(replica.rawValue)", "body": "\(outgoing.upload.id)",
+                        "node": "\(replica.rawValue)", "body": "\(step.id)",
                         "reason": "\(failure?.description ?? "it is too slow and will fetch the body later")",
                     ])
-            case .abort(let peer): send(.abort(stream), to: peer)
-            case .discard(let peer): send(.discard([outgoing.upload.id]), to: peer)
-            case .resume(let result):
-                uploads[stream]?.writer = nil
-                outgoing.writer?.resume(returning: result)
+            case .abort(let peer): send(.abort(stream), to: [peer], stripe: stripe)
+            case .discard(let peer): send(.discard([step.id]), to: [peer], stripe: stripe)
+            case .resume(let result): uploads[stream]?.writer.take()?.resume(returning: result)
             case .end: uploads[stream] = nil
             }
         }
-        if !actions.isEmpty { flush() }
     }
 }

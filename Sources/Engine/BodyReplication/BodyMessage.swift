@@ -13,13 +13,16 @@ package enum BodyMessage: Sendable, Hashable {
     package typealias Stream = UInt64
 
     // From the node that receives the client's bytes.
+    /// The next bytes of a body. At offset 0 they begin it.
+    case batch(Stream, BodyBatch)
+    /// The same in three messages, to and from release 1.0.0.
     case open(Stream, BodyID)
     /// Bytes that begin at that offset: all before them have been sent.
     case data(Stream, offset: UInt64, ByteBuffer)
     /// All has been sent. The checksum is that of the blocks' checksums, as at the end of the file.
     case finish(Stream, length: UInt64, tableChecksum: UInt32)
     case abort(Stream)
-    /// All streams of the sender; others have ended, whatever became of the word of it.
+    /// Streams of the sender that go on. One that is not named for long has ended, whatever became of the word of it.
     case streams([Stream])
     /// Nothing names these bodies, and nothing will.
     case discard([BodyID])
@@ -29,6 +32,8 @@ package enum BodyMessage: Sendable, Hashable {
     case accepted(Stream, byteCount: UInt64)
     case durable(Stream)
     case failed(Stream, BodyFailure)
+    /// The receiver makes progress, and so many bytes of all streams together may wait for it.
+    case credit(byteCount: UInt64)
 
     // Reading.
     /// - offset: of a block; byteCount: as many as `BodyMessage.readByteCountMax`, at most.
@@ -58,6 +63,20 @@ package enum BodyMessage: Sendable, Hashable {
     package static let readByteCountMax = ObjectDataReader.byteCountMax
 }
 
+package struct BodyBatch: Sendable, Hashable {
+    package var id: BodyID
+    package var offset: UInt64
+    package var bytes: ByteBuffer
+    /// Only the last batch has the checksum of the blocks' checksums.
+    package var tableChecksum: UInt32?
+
+    package var isLast: Bool { tableChecksum != nil }
+
+    package init(_ id: BodyID, offset: UInt64, _ bytes: ByteBuffer, tableChecksum: UInt32?) {
+        (self.id, self.offset, self.bytes, self.tableChecksum) = (id, offset, bytes, tableChecksum)
+    }
+}
+
 /// Whole blocks of a body, in answer to a read.
 package struct BodyBytes: Sendable, Hashable {
     package var request: UInt64
@@ -84,7 +103,7 @@ package struct BodyBytes: Sendable, Hashable {
 extension BodyFailure {
     init(_ error: ObjectDataStoreError) {
         switch error {
-        case .noSpace: self = .noSpace
+        case .noSpace, .reserved: self = .noSpace
         case .missing: self = .missing
         case .damaged: self = .damaged
         case .tooManyOpenFiles: self = .busy
@@ -114,6 +133,8 @@ extension BodyMessage {
         case keeps = 15
         case askRoom = 16
         case room = 17
+        case batch = 18
+        case credit = 19
     }
 
     /// The message, and what follows it in memory of its own.
@@ -121,6 +142,14 @@ extension BodyMessage {
         var head = ByteBuffer()
         var rest: ByteBuffer?
         switch self {
+        case .batch(let stream, let batch):
+            head.write(.batch, stream)
+            head.write(batch.id)
+            head.writeInteger(batch.offset, endianness: .little)
+            head.writeInteger(batch.isLast ? 1 : 0 as UInt8)
+            if let checksum = batch.tableChecksum { head.writeInteger(checksum, endianness: .little) }
+            rest = batch.bytes
+        case .credit(let byteCount): head.write(.credit, byteCount)
         case .open(let stream, let id):
             head.write(.open, stream)
             head.write(id)
@@ -189,8 +218,9 @@ extension BodyMessage {
     }
 
     /// Reads a message that takes up all readable bytes; bytes of bodies share the buffer's memory.
-    package init(decoding buffer: ByteBuffer) throws(DecodingFault) {
-        var reader = BodyMessageReader(buffer: buffer)
+    /// - Parameter rest: the bytes of a body that end the message, if they have come in memory of their own.
+    package init(decoding buffer: ByteBuffer, rest: ByteBuffer = ByteBuffer()) throws(DecodingFault) {
+        var reader = BodyMessageReader(buffer: buffer, rest: rest)
         self = try reader.readMessage()
         try reader.expectEnd()
     }
@@ -210,12 +240,20 @@ extension ByteBuffer {
 
 private struct BodyMessageReader {
     var buffer: ByteBuffer
+    var rest: ByteBuffer
 
     mutating func readMessage() throws(DecodingFault) -> BodyMessage {
         let code: UInt8 = try read()
         guard let kind = BodyMessage.Kind(rawValue: code) else { throw .unknownCode(field: "kind", code: UInt64(code)) }
         let first: UInt64 = try read()
         switch kind {
+        case .batch:
+            let (id, offset, code) = (try readID(), try readOffset(), try read() as UInt8)
+            guard code <= 1 else { throw .unknownCode(field: "end", code: UInt64(code)) }
+            let checksum = code == 1 ? try read() as UInt32 : nil
+            let bytes = try readBytes(countMin: code == 1 ? 0 : 1, countMax: BodyMessage.dataByteCountMax)
+            return .batch(first, BodyBatch(id, offset: offset, bytes, tableChecksum: checksum))
+        case .credit: return .credit(byteCount: first)
         case .open: return .open(first, try readID())
         case .data:
             let offset = try readOffset()
@@ -289,7 +327,8 @@ private struct BodyMessageReader {
     }
 
     func expectEnd() throws(DecodingFault) {
-        guard buffer.readableBytes == 0 else { throw .trailing(byteCount: buffer.readableBytes) }
+        let count = buffer.readableBytes + rest.readableBytes
+        guard count == 0 else { throw .trailing(byteCount: count) }
     }
 
     private mutating func read<Integer: FixedWidthInteger>() throws(DecodingFault) -> Integer {
@@ -318,9 +357,10 @@ private struct BodyMessageReader {
     }
 
     /// What is left.
-    private mutating func readBytes(countMax: Int) throws(DecodingFault) -> ByteBuffer {
+    private mutating func readBytes(countMin: Int = 1, countMax: Int) throws(DecodingFault) -> ByteBuffer {
+        if buffer.readableBytes == 0 { swap(&buffer, &rest) }
         guard buffer.readableBytes <= countMax else { throw .tooMany(field: "bytes", count: buffer.readableBytes) }
-        guard buffer.readableBytes > 0 else { throw .invalid(field: "bytes") }
+        guard buffer.readableBytes >= countMin else { throw .invalid(field: "bytes") }
         defer { buffer.moveReaderIndex(to: buffer.writerIndex) }
         return buffer.slice()
     }

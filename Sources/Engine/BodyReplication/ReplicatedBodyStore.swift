@@ -33,6 +33,11 @@ package final class ReplicatedBodyStore: BodyStore {
         try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil)
     }
 
+    package func makeWriter(expecting byteCount: UInt64?) async throws(EngineError) -> any ObjectBodyWriter {
+        let isShort = byteCount ?? .max <= UInt64(ObjectDataWriter.batchByteCount)
+        return try await ReplicatedBodyWriter(keeper.exchange, requirement, copyOf: nil, isShort: isShort)
+    }
+
     /// A writer for a restore, which asks the members for their bodies itself. `id` is nil for a new body.
     package func makeWriter(restoring id: BodyID?) async throws(EngineError) -> any ObjectBodyWriter {
         try await ReplicatedBodyWriter(keeper.exchange, .majority, copyOf: id) { [self] id in settle([id]) }

@@ -18,95 +18,85 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
     private let onFinish: @Sendable (BodyID) -> Void
     private let requirement: BodyUpload.Requirement
     private let local: ObjectDataWriter
-    private let stream: BodyMessage.Stream
+    private let stream: BodyStream
     /// It writes a body that may be there already: what there was stays when it is aborted.
     private let isCopy: Bool
-    private let state: Mutex<State>
+    private let state = Mutex(State())
 
-    fileprivate struct State {
-        var filling = ByteBuffer()
-        /// Bytes of content, those in `filling` included.
+    private struct State {
+        var batcher = BodyBatcher()
+        /// Bytes that have been offered.
         var length: UInt64 = 0
         var blockChecksums: [UInt32] = []
-        var uncheckedByteCount = 0
         var localFailure: EngineError?
         /// The stream has ended, and only this node takes the rest.
         var isWithdrawn = false
         var hasEnded = false
     }
 
-    /// After so many bytes it is asked again what space this node has left.
-    private static let spaceCheckByteCount = 4 << 20
     private static let resendCountMax = 3
 
-    /// - Parameter id: of a body that was written before, with the same content; nil: a new one.
+    /// - Parameters:
+    ///   - id: of a body that was written before, with the same content; nil: a new one.
+    ///   - isShort: the body fits one batch. It then needs a single job, which also creates its file.
     /// - Throws: `.noSpace`, `.unavailable`, `.ioError`.
     init(
-        _ exchange: BodyExchange, _ requirement: BodyUpload.Requirement, copyOf id: BodyID?,
+        _ exchange: BodyExchange, _ requirement: BodyUpload.Requirement, copyOf id: BodyID?, isShort: Bool = false,
         onFinish: @escaping @Sendable (BodyID) -> Void = { _ in }
     ) async throws(EngineError) {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
         isCopy = id != nil
-        let local = try await exchange.makeWriter(for: id ?? exchange.store.makeID())
-        do throws(EngineError) {
-            stream = try await exchange.begin(local.id, requirement)
-        } catch {
-            await local.abort()
-            throw error
-        }
+        let (store, id) = (exchange.store, id ?? exchange.store.makeID())
+        let lackOfSpace: ObjectDataWriter.SpaceCheck = exchange.reserve.lackOfSpaceForBody
+        do throws(ObjectDataStoreError) {
+            if isShort {
+                local = store.makeLazyWriter(for: id, lackOfSpace: lackOfSpace)
+            } else {
+                local = try await store.makeWriter(for: id, lackOfSpace: lackOfSpace)
+            }
+        } catch { throw EngineError(error) }
+        stream = exchange.nextNumber()
         self.exchange = exchange
         self.onFinish = onFinish
         self.requirement = requirement
-        self.local = local
-        state = Mutex(State())
     }
 
     /// - Throws: `.noSpace`, `.unavailable`: too few nodes can take the body. It is given up with `abort` then.
     func write(_ bytes: ByteBuffer) async throws(EngineError) {
         var bytes = bytes
-        while bytes.readableBytes > 0 {
-            let batch: ByteBuffer? = state.withLock { state in
-                if state.filling.capacity == 0 {
-                    if let whole = bytes.readSlice(length: ObjectDataWriter.batchByteCount) {
-                        state.filling = whole
-                        state.length += UInt64(whole.readableBytes)
-                        return state.takeBatch(of: local.id)
-                    }
-                    // Padding for alignment would double the buffer, since NIO rounds capacities up to a power of two.
-                    state.filling = ByteBufferAllocator().buffer(capacity: ObjectDataWriter.batchByteCount)
-                }
-                let room = ObjectDataWriter.batchByteCount - state.filling.readableBytes
-                guard var slice = bytes.readSlice(length: min(room, bytes.readableBytes)) else { return nil }
-                state.length += UInt64(slice.readableBytes)
-                state.filling.writeBuffer(&slice)
-                return state.filling.readableBytes == ObjectDataWriter.batchByteCount ? state.takeBatch(of: local.id) : nil
-            }
-            if let batch { try await send(batch) }
+        while let batch = state.withLock({ $0.batcher.nextBatch(from: &bytes, batchByteCount: local.nextBatchByteCount) }) {
+            await send(batch, isLast: false)
+            _ = try await wait(for: .room)
         }
     }
 
-    private func send(_ batch: ByteBuffer) async throws(EngineError) {
+    /// Offers a batch to the peers, and gives it to this node's disk. The others go on without that disk, if they are enough.
+    private func send(_ bytes: ByteBuffer, isLast: Bool) async {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
-        exchange.send(batch, on: stream)
-        if state.withLock({ $0.localFailure == nil }) {
-            do throws(EngineError) {
-                let isCheckDue = state.withLock { state in
-                    state.uncheckedByteCount += batch.readableBytes
-                    guard state.uncheckedByteCount >= Self.spaceCheckByteCount else { return false }
-                    state.uncheckedByteCount = 0
-                    return true
-                }
-                if isCheckDue { try await exchange.checkSpace() }
-                do throws(ObjectDataStoreError) { try await local.write(batch) } catch { throw EngineError(error) }
-                exchange.acceptedHere(stream)
-            } catch {
-                await localFailed(error)
-            }
+        let (offset, isWithdrawn, hasFailed) = state.withLock { ($0.length, $0.isWithdrawn, $0.localFailure != nil) }
+        let checksums = ObjectDataWriter.blockChecksums(of: bytes, local.id, offset: offset)
+        let tableChecksum: UInt32? = state.withLock { state in
+            state.length += UInt64(bytes.readableBytes)
+            state.blockChecksums += checksums
+            return isLast ? BodyFormat.tableChecksum(state.blockChecksums) : nil
         }
-        // The first batch cannot fill a window.
-        if state.withLock({ $0.length }) > UInt64(ObjectDataWriter.batchByteCount) { _ = try await wait(for: .room) }
+        if !isWithdrawn {
+            exchange.offer(BodyBatch(local.id, offset: offset, bytes, tableChecksum: tableChecksum), on: stream, requirement)
+        }
+        guard !hasFailed else { return }
+        do throws(ObjectDataStoreError) {
+            if isLast {
+                _ = try await local.finish(with: bytes, blockChecksums: checksums)
+            } else {
+                try await local.write(batch: bytes, blockChecksums: checksums)
+            }
+        } catch {
+            let failure = EngineError(error)
+            state.withLock { $0.localFailure = failure }
+            exchange.failedHere(stream, failure.code == .noSpace ? .noSpace : .storage)
+        }
     }
 
     /// - Returns: nil if the body has to be sent again.
@@ -118,31 +108,9 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         return nil
     }
 
-    /// The others go on without this node's disk, if they are enough.
-    private func localFailed(_ error: EngineError) async {
-        state.withLock { $0.localFailure = error }
-        exchange.failedHere(stream, error.code == .noSpace ? .noSpace : .storage)
-        await local.abort()
-    }
-
     func finish() async throws(EngineError) -> BodyReceipt {
-        let last: ByteBuffer? = state.withLock { state in
-            state.filling.readableBytes > 0 ? state.takeBatch(of: local.id) : nil
-        }
-        if let last { try await send(last) }
-        let (length, tableChecksum) = state.withLock { ($0.length, BodyFormat.tableChecksum($0.blockChecksums)) }
-        let waiting = Phase.disk.enter()
-        defer { waiting.end() }
-        exchange.finish(stream, tableChecksum: tableChecksum)
-        if state.withLock({ $0.localFailure == nil }) {
-            do throws(ObjectDataStoreError) {
-                _ = try await local.finish(expectingTableChecksum: tableChecksum)
-                exchange.durableHere(stream)
-            } catch {
-                await localFailed(EngineError(error))
-            }
-        }
-        let body = StoredBody(id: local.id, length: length)
+        await send(state.withLock { $0.batcher.takeRest() }, isLast: true)
+        let body = StoredBody(id: local.id, length: state.withLock { $0.length })
         var holders = try await wait(for: .quorum)
         for _ in 0..<Self.resendCountMax where holders == nil { holders = try await exchange.sendFile(of: body, requirement) }
         guard let holders else {
@@ -163,14 +131,5 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
         await local.abort()
         // It may have been durable here before too few others were.
         if !isCopy { await exchange.store.delete([local.id]) }
-    }
-}
-
-extension ReplicatedBodyWriter.State {
-    fileprivate mutating func takeBatch(of id: BodyID) -> ByteBuffer {
-        let batch = filling
-        filling = ByteBuffer()
-        blockChecksums += BodyBytes.blockChecksums(batch, id, offset: length - UInt64(batch.readableBytes))
-        return batch
     }
 }

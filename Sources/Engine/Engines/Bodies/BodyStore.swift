@@ -20,6 +20,8 @@ package protocol BodyStore: AnyObject, Sendable {
     var isDiskStuck: Bool { get }
 
     func makeWriter() async throws(EngineError) -> any ObjectBodyWriter
+    /// The same for a body of about this size. A store may leave the failures of a short one to `finish`.
+    func makeWriter(expecting byteCount: UInt64?) async throws(EngineError) -> any ObjectBodyWriter
     /// The caller keeps the bodies that it reads from being deleted, through `lifetimes`.
     func makeReader(for purpose: BodyReadPurpose) -> any StoredBodyReader
     /// Deletes every copy of bodies that no record names or will name.
@@ -42,6 +44,9 @@ extension BodyStore {
     package var isDiskFailing: Bool { false }
     package var isDiskStuck: Bool { false }
     package func passQueues() async {}
+    package func makeWriter(expecting byteCount: UInt64?) async throws(EngineError) -> any ObjectBodyWriter {
+        try await makeWriter()
+    }
 }
 
 package enum BodyReadPurpose: Sendable {

@@ -64,7 +64,7 @@ extension ObjectDataStoreError {
     fileprivate var isOfBody: Bool {
         switch self {
         case .missing, .damaged, .failed: true
-        case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: false
+        case .noSpace, .reserved, .tooManyOpenFiles, .closed, .writerEnded: false
         }
     }
 }

@@ -140,7 +140,7 @@ package final class BodyScrub: Sendable {
             case .damaged, .failed:
                 unreadable(error)
                 return .damaged
-            case .noSpace, .tooManyOpenFiles, .closed, .writerEnded: throw error
+            case .noSpace, .reserved, .tooManyOpenFiles, .closed, .writerEnded: throw error
             }
         }
     }

@@ -5,7 +5,7 @@ import RequestLog
 /// Chooses the place of a new body, and logs what an outside store needs before the first byte is written.
 extension CoordinatedEngine {
     package func makeBodyWriter(for body: NewBody) async throws(EngineError) -> any ObjectBodyWriter {
-        guard let name = try await storeName(for: body) else { return try await bodies.makeWriter() }
+        guard let name = try await storeName(for: body) else { return try await bodies.makeWriter(expecting: body.byteCount) }
         let byteCountMax = body.byteCount.map { CipherLayout.storedSize(of: min($0, StoredBody.lengthMax)) }
         let account = try await read(.eventual) { reader throws(MetadataReadError) -> String? in
             try reader.bucket(named: body.bucket)?.info(name: body.bucket).owner.canonicalID

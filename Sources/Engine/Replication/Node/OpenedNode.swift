@@ -6,6 +6,7 @@ import Logging
 import MetadataState
 import NIOPosix
 import ObjectDataStore
+import PeerTransport
 import PromotionCore
 import Raft
 import RaftStorage
@@ -96,7 +97,7 @@ extension RaftNode {
             try PromotionOpening(configuration: configuration, bodiesPath: bodies.path).run()
             let opened = try recover(configuration, bodies, relay)
             FormerState.removeLeftovers(configuration, bodiesPath: bodies.path)
-            let node = RaftNode(opened, group: MultiThreadedEventLoopGroup(numberOfThreads: 2))
+            let node = RaftNode(opened, group: MultiThreadedEventLoopGroup(numberOfThreads: 2 + PeerOpening.stripeCount))
             relay.connect(node)
             return node
         } catch {

@@ -19,7 +19,7 @@ extension RaftNode {
                 transport.answerStrayCall = { [unowned self] in answerStrayCall(from: $0) }
                 return transport.start(
                     host: configuration.listenHost, port: configuration.listenPort, delegate: self,
-                    bulkDelegate: bulkLanes, admission: { [unowned self] in admission(of: $0) })
+                    bulkDelegate: bulkLanes, batchDelegate: bodies, admission: { [unowned self] in admission(of: $0) })
             }.get()
             try await loop.submit { [self] in
                 hasStarted = true

@@ -153,11 +153,13 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
             identity: PeerIdentity(
                 cluster: opened.replica.local.cluster?.rawValue, node: opened.identity.node.rawValue,
                 incarnation: opened.identity.incarnation.rawValue),
-            eventLoop: loop, bulkLoop: group.next(), settings: opened.configuration.transport, tls: opened.configuration.tls,
+            eventLoop: loop, bulkLoop: group.next(), batchLoops: group, settings: opened.configuration.transport,
+            tls: opened.configuration.tls,
             logger: opened.configuration.logger)
         guard let bulk = transport.bulk else { preconditionFailure("bodies have a loop of their own") }
         bodies = BodyExchange(
-            bulk, node: opened.identity.node, store: opened.bodies.store, ledger: opened.bodies.ledger,
+            bulk, batchLane: transport.batchLane, node: opened.identity.node, store: opened.bodies.store,
+            ledger: opened.bodies.ledger,
             hold: opened.bodies.hold, reserve: opened.bodies.reserve, threads: opened.bodies.threads,
             settings: opened.bodies.settings, logger: opened.configuration.logger)
         if let cluster = opened.replica.local.cluster { publication.join(cluster: cluster.rawValue) }

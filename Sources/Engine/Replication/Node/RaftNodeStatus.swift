@@ -131,8 +131,8 @@ extension RaftNode {
     package func status() async -> RaftNodeStatus {
         if isClosed { return closedStatus }
         do {
-            let bulk = transport.bulk
-            let bulkTraffic = try await bulk?.eventLoop.submit { bulk?.statistics }.get()
+            let futures = transport.followers.map { follower in follower.eventLoop.submit { follower.statistics } }
+            let bulkTraffic = try await EventLoopFuture.whenAllSucceed(futures, on: loop).get()
             return try await loop.submit { [self] in makeStatus(bulkTraffic) }.get()
         } catch { return closedStatus }
     }
@@ -156,7 +156,7 @@ extension RaftNode {
     /// Figures of the key-value store.
     package var storeFigures: [KeyValueStoreStatistic] { applier.store.statistics() }
 
-    private func makeStatus(_ bulkTraffic: PeerTransportStatistics?) -> RaftNodeStatus {
+    private func makeStatus(_ bulkTraffic: [PeerTransportStatistics]) -> RaftNodeStatus {
         guard let applied = applier.published else { return closedStatus }
         let core = replica.local.core
         let (state, obstacle) = condition(core)
@@ -268,9 +268,9 @@ extension RaftNode {
         return String(decoding: known, as: UTF8.self)
     }
 
-    private func transportFigures(_ bulkTraffic: PeerTransportStatistics?) -> RaftNodeStatus.TransportFigures {
+    private func transportFigures(_ bulkTraffic: [PeerTransportStatistics]) -> RaftNodeStatus.TransportFigures {
         var sum = RaftNodeStatus.TransportFigures()
-        let traffic = [transport.statistics, bulkTraffic].compactMap { $0 }
+        let traffic = [transport.statistics] + bulkTraffic
         sum.handshakesFailed = traffic.reduce(0) { $0 + $1.handshakesFailed }
         for peer in traffic.flatMap(\.peers) {
             if peer.isConnected.control { sum.connected += 1 }

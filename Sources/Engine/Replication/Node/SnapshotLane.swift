@@ -78,7 +78,7 @@ final class BulkLanes: PeerTransportDelegate, Sendable {
         switch lane {
         case .snapshot: snapshots.received(body, from: peer)
         case .body: bodies.received(body, from: peer)
-        case .control, .log: false
+        case .control, .log, .batch: false
         }
     }
 

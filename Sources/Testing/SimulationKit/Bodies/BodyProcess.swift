@@ -29,8 +29,8 @@ struct BodyDelivery {
 enum BodyWork {
     /// Its own store has taken what an upload was given last, or has made it durable.
     case took(BodyMessage.Stream)
-    /// The task of a reception goes on.
-    case receive(BodyStreamKey)
+    /// The disk has done the next job of a reception.
+    case receive(BodyReceiver.Key)
     case serve(BodyMessage, to: NodeID)
     case delete([BodyID])
     /// The keeper has taken a step.
@@ -42,17 +42,13 @@ enum BodyWork {
     case refer(SimulatedUpload, holders: [NodeID])
 }
 
-struct BodyStreamKey: Hashable {
-    var sender: NodeID
-    var incarnation: Incarnation
-    var stream: BodyMessage.Stream
-}
-
 /// How bodies are handled in a process; its end takes all of it.
 struct BodyProcess {
     var ledger: BodyLedgerState
     var uploads: [BodyMessage.Stream: SimulatedUpload] = [:]
-    var receptions: [BodyStreamKey: SimulatedReception] = [:]
+    var sender: BodySender
+    var receiver: BodyReceiver
+    var receptions: [BodyReceiver.Key: SimulatedReception] = [:]
     /// The keeper takes a step.
     var isKeeping = false
     var fetch: SimulatedFetch?
@@ -67,8 +63,9 @@ struct BodyProcess {
     var saidStreamsAt = ClockReading.zero
     var tickCount = 0
 
-    init(_ settings: BodyLedgerSettings, firstNumber: UInt64) {
-        ledger = BodyLedgerState(settings)
+    init(_ times: BodyTimes, firstNumber: UInt64) {
+        ledger = BodyLedgerState(times.ledger)
+        (sender, receiver) = (BodySender(times.upload), BodyReceiver(times.reception))
         lastNumber = firstNumber
     }
 
@@ -80,24 +77,20 @@ struct BodyProcess {
 
 /// A client's body on its way to the members, at the node that receives it.
 struct SimulatedUpload {
-    var upload: BodyUpload
+    let id: BodyID
     let client: Int
     let action: Action
     let length: UInt64
+    /// Where the batch that was offered last begins and ends.
+    var batch: Range<UInt64> = 0..<0
     /// The node's own store goes on.
     var isLocal = true
 }
 
-/// A body that a peer sends, and what its task has still to write.
+/// The batches of a body that a peer sends, until the disk has them.
 struct SimulatedReception {
-    enum Step {
-        case data(UInt64)
-        case finish
-        case abort
-    }
-
-    var incoming: IncomingBody
-    var steps: [Step] = []
+    var batches: [(byteCount: UInt64, isLast: Bool)] = []
+    var isCancelled = false
     var isWriting = false
     var written: UInt64 = 0
 }
@@ -121,7 +114,7 @@ struct BodyTimes {
     var repair: UInt64
     var upload = BodyUploadSettings()
     let streamsMilliseconds: UInt64 = 200
-    let receptionMilliseconds: UInt64 = 1_000
+    var reception = BodyReceiverSettings()
     let readMilliseconds: UInt64 = 300
     /// Of the node's own: between two looks of the exchange and the keeper.
     let ticksOfNode = 5
@@ -133,6 +126,11 @@ struct BodyTimes {
         ledger.abandonCountMax = 4
         repair = random.pick([0, 500, 3_000])
         upload.windowByteCount = Int(Self.pieceByteCount) * random.next(in: 1...3)
+        upload.spareWindowCount = random.next(in: 0...1)
+        upload.creditByteCount = Self.pieceByteCount * random.pick([2, 4, 32])
+        reception.sharedCreditByteCount = upload.creditByteCount * 3 / 2
+        reception.heldByteCountMax = upload.creditByteCount + 2 * Self.pieceByteCount
+        reception.silenceMilliseconds = 1_000
         upload.patienceMilliseconds = random.pick([0, 100])
         upload.stallMilliseconds = 400
         ledger.missingCountMax = random.pick([4, 1_000])

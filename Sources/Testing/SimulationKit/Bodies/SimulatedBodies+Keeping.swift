@@ -28,7 +28,7 @@ extension SimulatedBodies {
         case .fetchNext: fetchNext(node, process)
         case .refer(let upload, let holders):
             clients.workload.clients[upload.client] = .idle
-            let body = StoredBody(id: upload.upload.id, length: upload.length)
+            let body = StoredBody(id: upload.id, length: upload.length)
             clients.write(upload.action, upload.client, node, (body, holders.map(\.rawValue)))
         }
     }

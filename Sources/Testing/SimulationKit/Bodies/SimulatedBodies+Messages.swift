@@ -39,40 +39,26 @@ extension SimulatedBodies {
     private func take(_ delivery: BodyDelivery, _ node: SimulatedNode, _ process: NodeProcess) {
         let sender = NodeID(UInt64(delivery.from))
         process.bodies?.silentPeers.remove(sender)
-        func key(_ stream: BodyMessage.Stream) -> BodyStreamKey {
-            BodyStreamKey(sender: sender, incarnation: delivery.incarnation, stream: stream)
+        func key(_ stream: BodyStream) -> BodyReceiver.Key {
+            BodyReceiver.Key(sender, incarnation: delivery.incarnation.rawValue, stream)
         }
         switch delivery.message {
-        case .open(let stream, let id): openReception(key(stream), id, node, process)
-        case .data(let stream, let offset, let bytes):
-            receive(key(stream), node, process) { reception in
-                let count = bytes.readableBytes
-                switch reception.incoming.take(byteCount: count, at: offset, now: node.clockReading(at: now)) {
-                case .taken: return .data(UInt64(count))
-                case .broken: return .abort
-                case .ignored: return nil
-                }
-            }
-        case .finish(let stream, let length, _):
-            receive(key(stream), node, process) { reception in
-                switch reception.incoming.finish(length: length) {
-                case .taken: return .finish
-                case .broken: return .abort
-                case .ignored: return nil
-                }
-            }
-        case .abort(let stream):
-            receive(key(stream), node, process) { $0.incoming.abort() == .broken ? .abort : nil }
+        case .batch(let stream, let batch): take(batch, key(stream), node, process)
+        // All simulated nodes send batches.
+        case .open, .data, .finish: break
+        case .abort(let stream): carryOut(process.bodies?.receiver.abort(key(stream)), key(stream), node, process)
         case .streams(let streams):
-            let clock = node.clockReading(at: now)
-            for stream in streams { process.bodies?.receptions[key(stream)]?.incoming.confirm(at: clock) }
+            for stream in streams {
+                let written = process.bodies?.receiver.confirm(key(stream), at: node.clockReading(at: now))
+                _ = send(written.map { .accepted(stream, byteCount: $0) } ?? .failed(stream, .missing), to: sender, from: node)
+            }
         case .discard(let ids): process.bodies?.ledger.discard(ids)
         // Simulated restores and moves look at the members' disks directly.
         case .holds, .keeps, .held, .askRoom, .room: break
-        case .accepted(let stream, let byteCount):
-            change(stream, node, process) { $0.accepted(byteCount, by: sender, at: node.clockReading(at: now)) }
-        case .durable(let stream): change(stream, node, process) { $0.durable(on: sender) }
-        case .failed(let stream, let failure): change(stream, node, process) { $0.failed(on: sender, failure) }
+        case .accepted(let stream, let count): withSender(node, process) { $0.accepted(count, on: stream, by: sender, at: $1) }
+        case .durable(let stream): withSender(node, process) { $0.ended(stream, on: sender, nil, at: $1) }
+        case .failed(let stream, let failure): withSender(node, process) { $0.ended(stream, on: sender, failure, at: $1) }
+        case .credit(let byteCount): withSender(node, process) { $0.granted(byteCount, by: sender, at: $1) }
         case .read:
             simulation.schedule(
                 .body(.serve(delivery.message, to: sender)), on: node, after: simulation.diskDelay(node, 50...500))
@@ -84,9 +70,9 @@ extension SimulatedBodies {
     /// The peer's process is gone, as far as can be told.
     func lostBodies(of peer: NodeID, _ node: SimulatedNode, _ process: NodeProcess) {
         guard let bodies = process.bodies else { return }
-        for stream in bodies.uploads.keys.sorted() { change(stream, node, process) { $0.failed(on: peer, .unreachable) } }
-        for key in bodies.receptions.keys.filter({ $0.sender == peer }).sorted(by: { $0.stream < $1.stream }) {
-            receive(key, node, process) { $0.incoming.abort() == .broken ? .abort : nil }
+        withSender(node, process) { $0.lost(peer, at: $1) }
+        for key in bodies.receiver.forsaken(by: peer, at: node.clockReading(at: now)) {
+            carryOut(process.bodies?.receiver.abort(key), key, node, process)
         }
         if let request = bodies.fetch?.request, request.peer == peer { fetchFailed(request.number, node, process) }
     }
@@ -96,31 +82,22 @@ extension SimulatedBodies {
         process.bodies?.tickCount += 1
         guard let bodies = process.bodies, bodies.tickCount % times.ticksOfNode == 0 else { return }
         let clock = node.clockReading(at: now)
-        for stream in bodies.uploads.keys.sorted() {
-            change(stream, node, process) { $0.tick(after: times.tickMilliseconds, at: clock) }
-        }
+        withSender(node, process) { $0.tick(after: times.tickMilliseconds, at: $1) }
         if let request = bodies.fetch?.request, request.deadline <= clock {
             process.bodies?.silentPeers.insert(request.peer)
             fetchFailed(request.number, node, process)
         }
         if clock.milliseconds(since: bodies.saidStreamsAt) >= times.streamsMilliseconds {
             process.bodies?.saidStreamsAt = clock
-            sayStreams(node, process)
-            let silent = bodies.receptions.filter {
-                $0.value.incoming.isGivenUp(after: times.receptionMilliseconds, at: clock)
+            for (peer, streams) in process.bodies?.sender.remind() ?? [] where !streams.isEmpty {
+                _ = send(.streams(streams.map(\.stream)), to: peer, from: node)
             }
-            for key in silent.keys.sorted(by: { ($0.sender, $0.stream) < ($1.sender, $1.stream) }) {
-                receive(key, node, process) { $0.incoming.abort() == .broken ? .abort : nil }
+            withSender(node, process) { _, _ in }
+            for (sender, byteCount) in process.bodies?.receiver.takeGrants() ?? [] {
+                _ = send(.credit(byteCount: byteCount), to: sender, from: node)
             }
+            for key in bodies.receiver.forsaken(at: clock) { carryOut(process.bodies?.receiver.abort(key), key, node, process) }
         }
         try wakeKeeper(node, process)
-    }
-
-    private func sayStreams(_ node: SimulatedNode, _ process: NodeProcess) {
-        guard let uploads = process.bodies?.uploads, !uploads.isEmpty else { return }
-        for peer in process.replica.local.core.configuration.members where peer != node.id {
-            let streams = uploads.filter { $0.value.upload.receivers.contains(peer) }.keys.sorted()
-            if !streams.isEmpty { _ = send(.streams(streams), to: peer, from: node) }
-        }
     }
 }

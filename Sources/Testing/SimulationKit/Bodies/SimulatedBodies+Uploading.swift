@@ -18,13 +18,13 @@ extension SimulatedBodies {
         let windows = peers.receivers(of: id, includingAllVoters: needsAll) { reaches($0, from: node) }
         let upload = BodyUpload(
             id, by: node.id, in: peers.configuration, requirement: needsAll ? .all : .majority,
-            settings: times.upload, windows: windows, at: node.clockReading(at: now))
+            settings: times.upload, windows: windows)
+        process.bodies?.sender.begin(upload, as: stream)
         process.bodies?.uploads[stream] = SimulatedUpload(
-            upload: upload, client: client, action: action,
+            id: id, client: client, action: action,
             length: BodyTimes.pieceByteCount * UInt64(random.next(in: 1...5)))
         clients.workload.clients[client] = .uploads(node.reference, stream)
         simulation.statistics.uploadCount += 1
-        sendToReceivers(of: stream, .open(stream, id), node, process)
         writeNext(stream, node, process)
         return true
     }
@@ -38,41 +38,29 @@ extension SimulatedBodies {
 
     // MARK: The writer
 
-    /// The next piece, or the end.
+    /// Offers the next batch, and gives it to the node's own disk.
     private func writeNext(_ stream: BodyMessage.Stream, _ node: SimulatedNode, _ process: NodeProcess) {
         guard let upload = process.bodies?.uploads[stream] else { return }
-        let clock = node.clockReading(at: now)
-        let offset = upload.upload.sent
-        let count = min(BodyTimes.pieceByteCount, upload.length - offset)
-        if count == 0 {
-            process.bodies?.uploads[stream]?.upload.finish(at: clock)
-            sendToReceivers(of: stream, .finish(stream, length: offset, tableChecksum: 0), node, process)
-        } else {
-            process.bodies?.uploads[stream]?.upload.send(byteCount: Int(count), at: clock)
-            sendToReceivers(of: stream, .data(stream, offset: offset, BodyMessage.content(byteCount: count)), node, process)
-        }
-        let delay = upload.isLocal ? simulation.diskDelay(node, count == 0 ? 100...2_000 : 20...300) : 20
+        let batch = upload.batch.upperBound..<upload.batch.upperBound + BodyTimes.pieceByteCount
+        let isLast = batch.upperBound == upload.length
+        process.bodies?.uploads[stream]?.batch = batch
+        withSender(node, process) { $0.offer(byteCount: batch.count, isLast: isLast, on: stream, at: $1) }
+        let delay = upload.isLocal ? simulation.diskDelay(node, isLast ? 100...2_000 : 20...300) : 20
         simulation.schedule(.body(.took(stream)), on: node, after: delay)
     }
 
     /// Where its own disk has failed the others go on.
     func ownStoreTook(_ stream: BodyMessage.Stream, _ node: SimulatedNode, _ process: NodeProcess) {
         guard let upload = process.bodies?.uploads[stream] else { return }
-        let state = upload.upload
         if node.isDiskFull { process.bodies?.uploads[stream]?.isLocal = false }
-        let isTaken = upload.isLocal && !node.isDiskFull
-        if isTaken, state.isFinishing, !BodyPeers(process.replica.local).isReader {
-            put(StoredBody(id: state.id, length: state.sent), node)
+        let (isTaken, isLast) = (upload.isLocal && !node.isDiskFull, upload.batch.upperBound == upload.length)
+        if isTaken, isLast, !BodyPeers(process.replica.local).isReader {
+            put(StoredBody(id: upload.id, length: upload.length), node)
         }
         change(stream, node, process) { upload in
-            if !isTaken {
-                upload.failed(on: node.id, .noSpace)
-            } else if state.isFinishing {
-                upload.durable(on: node.id)
-            } else {
-                upload.accepted(state.sent, by: node.id, at: node.clockReading(at: now))
-            }
-            upload.wait(for: state.isFinishing ? .quorum : .room)
+            if !isTaken { upload.failed(on: node.id, .noSpace) }
+            if isLast { upload.durable(on: node.id) }
+            upload.wait(for: isLast ? .quorum : .room)
         }
     }
 
@@ -81,7 +69,7 @@ extension SimulatedBodies {
         _ stream: BodyMessage.Stream, _ upload: SimulatedUpload, holders: [NodeID], _ node: SimulatedNode,
         _ process: NodeProcess
     ) {
-        guard upload.upload.isFinishing else {
+        guard upload.batch.upperBound == upload.length else {
             // Now and then a client goes away in the middle.
             return random.chance(1, in: 100) ? giveUp(stream, upload, node, process) : writeNext(stream, node, process)
         }
@@ -98,14 +86,14 @@ extension SimulatedBodies {
     ) {
         simulation.statistics.lostUploadCount += 1
         change(stream, node, process) { $0.cancel() }
-        simulation.schedule(.body(.delete([upload.upload.id])), on: node, after: simulation.diskDelay(node, 20...200))
+        simulation.schedule(.body(.delete([upload.id])), on: node, after: simulation.diskDelay(node, 20...200))
         clients.clientIsFree(upload.client)
     }
 
     /// As the engine does it where it is certain that an operation was not taken, unless something refers to the body after all.
     func discard(_ body: StoredBody, _ node: SimulatedNode, _ process: NodeProcess) throws(InvariantViolation) {
         guard try lengths(of: [body.id], on: node)[0] == nil else { return }
-        for (stream, upload) in process.bodies?.uploads ?? [:] where upload.upload.id == body.id {
+        for (stream, upload) in process.bodies?.uploads ?? [:] where upload.id == body.id {
             change(stream, node, process) { $0.cancel() }
         }
         for peer in process.replica.local.core.configuration.members where peer != node.id {
@@ -116,31 +104,35 @@ extension SimulatedBodies {
 
     // MARK: The replicas
 
-    private func sendToReceivers(
-        of stream: BodyMessage.Stream, _ message: BodyMessage, _ node: SimulatedNode, _ process: NodeProcess
+    private func change(
+        _ stream: BodyStream, _ node: SimulatedNode, _ process: NodeProcess, _ change: (inout BodyUpload) -> Void
     ) {
-        for peer in process.bodies?.uploads[stream]?.upload.receivers ?? [] where !send(message, to: peer, from: node) {
-            change(stream, node, process) { $0.failed(on: peer, .unreachable) }
-        }
+        withSender(node, process) { $0.change(stream, at: $1, change) }
     }
 
-    /// Tells an upload what has happened, and does what comes of it.
-    func change(
-        _ stream: BodyMessage.Stream, _ node: SimulatedNode, _ process: NodeProcess, _ change: (inout BodyUpload) -> Void
-    ) {
-        guard var upload = process.bodies?.uploads[stream] else { return }
-        change(&upload.upload)
-        let actions = upload.upload.takeActions()
-        process.bodies?.uploads[stream] = upload
-        for action in actions {
-            switch action {
-            case .gaveUp: break
-            case .abort(let peer): _ = send(.abort(stream), to: peer, from: node)
-            case .discard(let peer): _ = send(.discard([upload.upload.id]), to: peer, from: node)
-            case .resume(.success(let holders)): resume(stream, upload, holders: holders, node, process)
-            case .resume(.failure): giveUp(stream, upload, node, process)
-            case .end: process.bodies?.uploads[stream] = nil
+    /// Tells the sender what has happened, and does what comes of it.
+    func withSender(_ node: SimulatedNode, _ process: NodeProcess, _ change: (inout BodySender, ClockReading) -> Void) {
+        guard var sender = process.bodies?.sender else { return }
+        change(&sender, node.clockReading(at: now))
+        let steps = sender.takeSteps()
+        process.bodies?.sender = sender
+        var dropped: [(stream: BodyStream, peer: NodeID)] = []
+        for step in steps {
+            let stream = step.stream
+            switch (step.action, process.bodies?.uploads[stream]) {
+            case (.send(let peers), let upload?):
+                let batch = BodyBatch(
+                    step.id, offset: upload.batch.lowerBound, BodyMessage.content(byteCount: UInt64(upload.batch.count)),
+                    tableChecksum: upload.batch.upperBound == upload.length ? 0 : nil)
+                for peer in peers where !send(.batch(stream, batch), to: peer, from: node) { dropped.append((stream, peer)) }
+            case (.abort(let peer), _): _ = send(.abort(stream), to: peer, from: node)
+            case (.discard(let peer), _): _ = send(.discard([step.id]), to: peer, from: node)
+            case (.resume(.success(let holders)), let upload?): resume(stream, upload, holders: holders, node, process)
+            case (.resume(.failure), let upload?): giveUp(stream, upload, node, process)
+            case (.end, _): process.bodies?.uploads[stream] = nil
+            case (.gaveUp, _), (.send, nil), (.resume, nil): break
             }
         }
+        for (stream, peer) in dropped { withSender(node, process) { $0.ended(stream, on: peer, .unreachable, at: $1) } }
     }
 }

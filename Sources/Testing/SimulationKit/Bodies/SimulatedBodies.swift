@@ -31,7 +31,7 @@ final class SimulatedBodies: SimulatedFeature {
 
     override func started(_ node: SimulatedNode, _ process: NodeProcess) {
         node.bodyStartCount += 1
-        process.bodies = BodyProcess(times.ledger, firstNumber: random.next() >> 1)
+        process.bodies = BodyProcess(times, firstNumber: random.next() >> 1)
     }
 
     override func ticked(_ node: SimulatedNode) throws(InvariantViolation) { try tickExchange(node) }
@@ -108,51 +108,61 @@ final class SimulatedBodies: SimulatedFeature {
 
     // MARK: Receptions
 
-    func openReception(_ key: BodyStreamKey, _ id: BodyID, _ node: SimulatedNode, _ process: NodeProcess) {
-        guard process.bodies?.receptions[key] == nil else { return }
-        process.bodies?.receptions[key] = SimulatedReception(incoming: IncomingBody(id, at: node.clockReading(at: now)))
-        process.bodies?.ledger.receptionBegan(id)
+    func take(_ batch: BodyBatch, _ key: BodyReceiver.Key, _ node: SimulatedNode, _ process: NodeProcess) {
+        let count = batch.bytes.readableBytes
+        let clock = node.clockReading(at: now)
+        let verdict = process.bodies?.receiver.take(
+            byteCount: count, at: batch.offset, isLast: batch.isLast, of: batch.id, key, now: clock)
+        carryOut(verdict, key, node, process)
+        guard verdict == .taken || verdict == .opened(batch.id) else { return }
+        process.bodies?.receptions[key]?.batches.append((UInt64(count), batch.isLast))
+        startWriting(key, node, process)
     }
 
-    func receive(
-        _ key: BodyStreamKey, _ node: SimulatedNode, _ process: NodeProcess,
-        _ take: (inout SimulatedReception) -> SimulatedReception.Step?
-    ) {
-        guard var reception = process.bodies?.receptions[key] else { return }
-        if let step = take(&reception) { reception.steps.append(step) }
-        let isToBegin = !reception.isWriting && !reception.steps.isEmpty
-        if isToBegin { reception.isWriting = true }
-        process.bodies?.receptions[key] = reception
-        if isToBegin { simulation.schedule(.body(.receive(key)), on: node, after: simulation.diskDelay(node, 20...600)) }
-    }
-
-    /// The task of a reception has done its next step.
-    func receiveNext(_ key: BodyStreamKey, _ node: SimulatedNode, _ process: NodeProcess) {
-        guard var reception = process.bodies?.receptions[key] else { return }
-        let step = reception.steps.removeFirst()
-        if node.isDiskFull { return endReception(key, .noSpace, node, process) }
-        switch step {
-        case .data(let byteCount):
-            reception.written += byteCount
-            reception.incoming.wrote(upTo: reception.written)
-            reception.isWriting = !reception.steps.isEmpty
-            process.bodies?.receptions[key] = reception
-            _ = send(.accepted(key.stream, byteCount: reception.written), to: key.sender, from: node)
-            if reception.isWriting {
-                simulation.schedule(.body(.receive(key)), on: node, after: simulation.diskDelay(node, 20...600))
-            }
-        case .finish:
-            put(StoredBody(id: reception.incoming.id, length: reception.written), node)
-            endReception(key, nil, node, process)
-        case .abort: endReception(key, .protocolViolation, node, process)
+    func carryOut(_ verdict: BodyReceiver.Verdict?, _ key: BodyReceiver.Key, _ node: SimulatedNode, _ process: NodeProcess) {
+        switch verdict {
+        case .opened(let id):
+            process.bodies?.receptions[key] = SimulatedReception()
+            process.bodies?.ledger.receptionBegan(id)
+        case .broken:
+            process.bodies?.receptions[key]?.isCancelled = true
+            startWriting(key, node, process)
+        case .refused(let failure): _ = send(.failed(key.stream, failure), to: key.sender, from: node)
+        case .taken, .ignored, nil: break
         }
     }
 
-    private func endReception(
-        _ key: BodyStreamKey, _ failure: BodyFailure?, _ node: SimulatedNode, _ process: NodeProcess
-    ) {
-        guard let reception = process.bodies?.receptions.removeValue(forKey: key) else { return }
-        process.bodies?.ledger.receptionEnded(reception.incoming.id, isStored: failure == nil)
+    private func startWriting(_ key: BodyReceiver.Key, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard let reception = process.bodies?.receptions[key], !reception.isWriting,
+            reception.isCancelled || !reception.batches.isEmpty
+        else { return }
+        process.bodies?.receptions[key]?.isWriting = true
+        simulation.schedule(.body(.receive(key)), on: node, after: simulation.diskDelay(node, 20...600))
+    }
+
+    func receiveNext(_ key: BodyReceiver.Key, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard var reception = process.bodies?.receptions[key] else { return }
+        if node.isDiskFull { return endReception(key, .noSpace, node, process) }
+        // A job that is publishing the body is not stopped by a cancellation.
+        if reception.isCancelled, reception.batches.first?.isLast != true || random.chance(1, in: 2) {
+            return endReception(key, .storage, node, process)
+        }
+        let (byteCount, isLast) = reception.batches.removeFirst()
+        (reception.written, reception.isWriting) = (reception.written + byteCount, false)
+        process.bodies?.receptions[key] = reception
+        if isLast { return endReception(key, nil, node, process) }
+        if process.bodies?.receiver.wrote(reception.written, key) == true {
+            _ = send(.accepted(key.stream, byteCount: reception.written), to: key.sender, from: node)
+        }
+        startWriting(key, node, process)
+    }
+
+    private func endReception(_ key: BodyReceiver.Key, _ failure: BodyFailure?, _ node: SimulatedNode, _ process: NodeProcess) {
+        guard let reception = process.bodies?.receptions.removeValue(forKey: key),
+            let (id, failure) = process.bodies?.receiver.ended(key, failure)
+        else { return }
+        if failure == nil { put(StoredBody(id: id, length: reception.written), node) }
+        process.bodies?.ledger.receptionEnded(id, isStored: failure == nil)
         _ = send(failure.map { .failed(key.stream, $0) } ?? .durable(key.stream), to: key.sender, from: node)
     }
 
@@ -208,6 +218,9 @@ final class SimulatedBodies: SimulatedFeature {
             }
             if let leak = node.bodies.keys.filter({ named[$0] == nil }).min() {
                 return "node \(node.number) keeps body \(leak), which nothing names"
+            }
+            if let bodies = process.bodies, bodies.sender.outstandingByteCount + bodies.receiver.heldByteCount > 0 {
+                return "node \(node.number) has not got all its credit back"
             }
             guard process.replica.local.bodies.isWhole else {
                 return "node \(node.number) does not know that it has all bodies: \(process.replica.local.bodies)"

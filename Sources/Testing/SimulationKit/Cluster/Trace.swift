@@ -103,7 +103,7 @@ struct Trace {
 
     private static func text(_ message: BodyMessage) -> String {
         switch message {
-        case .data(let stream, let offset, let bytes): "\(bytes.readableBytes) bytes at \(offset) of body stream \(stream)"
+        case .batch(let stream, let batch): "\(batch.bytes.readableBytes) bytes at \(batch.offset) of body stream \(stream)"
         case .bytes(let answer): "\(answer.bytes.readableBytes) bytes at \(answer.offset) of a body, to read \(answer.request)"
         default: "\(message)"
         }
