@@ -1,7 +1,7 @@
 package import BodyIdentity
 package import MetadataState
 package import Raft
-package import ReplicaCore
+import ReplicaCore
 
 /// One body on its way to the members of the cluster, as a value: which replicas have taken how much, and when that is enough.
 ///
