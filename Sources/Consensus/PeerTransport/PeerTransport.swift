@@ -153,7 +153,8 @@ package final class PeerTransport: @unchecked Sendable {
         for follower in followers {
             follower.eventLoop.execute { [admitted, bulk] in
                 follower.batchDelegate = batchDelegate
-                follower.begin(follower === bulk ? bulkDelegate : nil) { admitted.contains($0) ? nil : .unknownNode }
+                let owner: (any PeerTransportDelegate)? = bulkDelegate
+                follower.begin(follower === bulk ? owner : nil) { admitted.contains($0) ? nil : .unknownNode }
             }
         }
         begin(delegate, admission)
