@@ -10,6 +10,7 @@ import time
 from cluster_faults import OpenLoad, address, saturation
 from cluster_rates import BUCKET, create_bucket
 from clusters import Cluster, wait_until
+from disk_speed import three_writes
 from figures import BINARIES, MIB, say
 from s3_client import S3Client
 
@@ -27,21 +28,7 @@ class Bodies:
 
     def disk(self):
         """MB/s of each of three files that dd writes at once."""
-        directory = self.bench.directory / "dd"
-        directory.mkdir(parents=True, exist_ok=True)
-        begin = time.monotonic()
-        writers = [
-            subprocess.Popen(
-                ["dd", "if=/dev/zero", f"of={directory / str(number)}", "bs=1M", f"count={self.size // MIB}", "conv=fsync"],
-                stderr=subprocess.DEVNULL)
-            for number in range(3)
-        ]
-        for writer in writers:
-            if writer.wait():
-                raise RuntimeError("dd failed")
-        speed = self.size / (time.monotonic() - begin) / 1e6
-        shutil.rmtree(directory)
-        return speed
+        return three_writes(self.bench.directory / "dd", self.size) / 1e6
 
     def plain_get(self, path):
         """MB/s at which NIOHTTP1's own server sends a file, on one connection."""

@@ -11,7 +11,7 @@ import statistics
 import sys
 from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from arguments import amount, positive, scratch_directory, some_of
 from cluster_rates import SIZE
@@ -20,6 +20,7 @@ from etcd_loads import BYSTANDERS, READ_KEYS, WATCHERS, GRPCLoads, Result, S3Loa
 from figures import ROOT, SERVER, say
 from full_peers import ConfiguredEtcd
 from full_settings import ConfiguredCluster, Step
+from targets import Comparison, judge, print_table, ratio_of
 
 HERE, ETCD, RELEASE = "here", "etcd", "1.0.0"
 # An interface and its settings. Each needs a cluster of its own.
@@ -40,16 +41,10 @@ class Row(NamedTuple):
     baseline: Subject
     floor: float | None = None
     aim: float | None = None
-    # Our rate over the baseline's, its CPU time over ours, or our CPU time over its.
-    compares: Literal["rate", "saving", "cost"] = "rate"
+    compares: Comparison = "rate"
 
     def ratio(self, ours: Result, baseline: Result) -> float:
-        if self.compares == "rate":
-            return ours.rate / baseline.rate
-        return baseline.cpu_us / ours.cpu_us if self.compares == "saving" else ours.cpu_us / baseline.cpu_us
-
-    def reaches(self, ratio: float, target: float) -> bool:
-        return ratio <= target if self.compares == "cost" else ratio >= target
+        return ratio_of(self.compares, (ours.rate, ours.cpu_us), (baseline.rate, baseline.cpu_us))
 
 
 def beside(store: str, setup: str, load: str) -> tuple[Subject, Subject]:
@@ -119,14 +114,6 @@ def run_rounds(subjects: Sequence[Subject], directory: Path, options: argparse.N
     return results
 
 
-def print_table(lines: Sequence[Sequence[str]], text_columns: Collection[int]) -> None:
-    widths = [max(map(len, column)) for column in zip(*lines)]
-    for line in lines:
-        cells = (cell.ljust(width) if place in text_columns else cell.rjust(width) for place, (cell, width) in enumerate(zip(line, widths)))
-        print("  ".join(cells).rstrip())
-    print()
-
-
 def median(results: Sequence[Result], name: str) -> str:
     value = statistics.median(getattr(result, name) for result in results)
     return f"{value:,.{0 if value >= 100 else 1}f}"
@@ -149,13 +136,8 @@ def print_ratios(rows: Sequence[Row], results: Results) -> bool:
     for row in rows:
         ours, baseline = results[row.ours], results[row.baseline]
         ratios = [row.ratio(*pair) for pair in zip(ours, baseline)]
-        ratio, verdict = statistics.median(ratios), ""
-        if row.floor:
-            verdict = "AIM" if row.aim and row.reaches(ratio, row.aim) else "PASS" if row.reaches(ratio, row.floor) else "MISS"
-        lines.append([
-            row.title, median(ours, "rate"), median(baseline, "rate"), f"{ratio:.2f}", f"{min(ratios):.2f} to {max(ratios):.2f}",
-            *(f"{target:g}" if target else "" for target in (row.floor, row.aim)), verdict,
-        ])
+        judged = judge(ratios, row.floor, row.aim, is_cost=row.compares == "cost")
+        lines.append([row.title, median(ours, "rate"), median(baseline, "rate"), *judged])
     if rows:
         print_table(lines, text_columns=(0, 7))
     return all(line[-1] != "MISS" for line in lines)

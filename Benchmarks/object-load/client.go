@@ -15,11 +15,10 @@ import (
 )
 
 const (
-	emptyHash     = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
-	signedHeaders = "host;x-amz-content-sha256;x-amz-date"
+	emptyHash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 )
 
-var methods = map[string]string{"create": "PUT", "put": "PUT", "get": "GET", "head": "HEAD", "list": "GET", "delete": "DELETE"}
+var methods = map[string]string{"create": "PUT", "put": "PUT", "copy": "PUT", "get": "GET", "head": "HEAD", "list": "GET", "delete": "DELETE"}
 
 // headRequest tells the parser that a response has no body.
 var headRequest = &http.Request{Method: "HEAD"}
@@ -36,8 +35,8 @@ type client struct {
 	signer      hash.Hash
 }
 
-// sign builds the head of a request with Signature Version 4.
-func (c *client) sign(path, query, payloadHash string, length int) {
+// sign builds the head of a request with Signature Version 4. Only a copy has a source.
+func (c *client) sign(path, query, source, payloadHash string, length int) {
 	if time.Since(c.signedAt) > time.Minute {
 		c.signedAt = time.Now()
 		c.date = c.signedAt.UTC().Format("20060102T150405Z")
@@ -48,31 +47,38 @@ func (c *client) sign(path, query, payloadHash string, length int) {
 			c.signer = hmac.New(sha256.New, c.signer.Sum(nil))
 		}
 	}
-	method := methods[*kind]
-	digest := sha256.Sum256(fmt.Appendf(c.head[:0], "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n\n%s\n%s",
-		method, path, query, c.host, payloadHash, c.date, signedHeaders, payloadHash))
+	method, signedHeaders := methods[*kind], "host;x-amz-content-sha256;x-amz-date"
+	var signedSource, sentSource string
+	if source != "" {
+		signedHeaders = "host;x-amz-content-sha256;x-amz-copy-source;x-amz-date"
+		signedSource, sentSource = "x-amz-copy-source:"+source+"\n", "x-amz-copy-source: "+source+"\r\n"
+	}
+	digest := sha256.Sum256(fmt.Appendf(c.head[:0], "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:%s\n%sx-amz-date:%s\n\n%s\n%s",
+		method, path, query, c.host, payloadHash, signedSource, c.date, signedHeaders, payloadHash))
 	c.signer.Reset()
 	fmt.Fprintf(c.signer, "AWS4-HMAC-SHA256\n%s\n%s\n%x", c.date, c.scope, digest[:])
 	if query != "" {
 		path += "?" + query
 	}
-	c.head = fmt.Appendf(c.head[:0], "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\nx-amz-content-sha256: %s\r\nx-amz-date: %s\r\n"+
+	c.head = fmt.Appendf(c.head[:0], "%s %s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\nx-amz-content-sha256: %s\r\n%sx-amz-date: %s\r\n"+
 		"Authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n\r\n",
-		method, path, c.host, length, payloadHash, c.date, *accessKey, c.scope, signedHeaders, c.signer.Sum(nil))
+		method, path, c.host, length, payloadHash, sentSource, c.date, *accessKey, c.scope, signedHeaders, c.signer.Sum(nil))
 }
 
 func (c *client) request(number uint64) net.Buffers {
 	path := "/" + *bucket
 	switch *kind {
 	case "put":
-		c.sign(path+"/"+key(number), "", c.bodies.hash(number), *size)
+		c.sign(path+"/"+key(number), "", "", c.bodies.hash(number), *size)
 		return net.Buffers{c.head, stamp(number), c.bodies.rest(number)}
+	case "copy":
+		c.sign(path+"/"+key(number), "", path+"/"+key(number%*sources), emptyHash, 0)
 	case "create":
-		c.sign(path, "", emptyHash, 0)
+		c.sign(path, "", "", emptyHash, 0)
 	case "list":
-		c.sign(path, "list-type=2&start-after="+key(number), emptyHash, 0)
+		c.sign(path, "list-type=2&start-after="+key(number), "", emptyHash, 0)
 	default:
-		c.sign(path+"/"+key(number), "", emptyHash, 0)
+		c.sign(path+"/"+key(number), "", "", emptyHash, 0)
 	}
 	return net.Buffers{c.head}
 }
@@ -107,6 +113,14 @@ func (c *client) send(number uint64) (err error) {
 	if response.StatusCode/100 != 2 {
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 400))
 		return fmt.Errorf("%s %q", response.Status, text)
+	}
+	if *kind == "copy" {
+		// A copy can fail after its status has been sent.
+		text, err := io.ReadAll(response.Body)
+		if err == nil && !bytes.Contains(text, []byte("<CopyObjectResult")) {
+			err = fmt.Errorf("%s %.400q", response.Status, text)
+		}
+		return err
 	}
 	if *kind == "get" {
 		if _, err = io.ReadFull(response.Body, c.piece[:stampBytes]); err != nil {

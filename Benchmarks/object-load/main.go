@@ -21,12 +21,13 @@ import (
 )
 
 var (
-	kind      = flag.String("kind", "", "create (the bucket), put, get, head, delete, or list (the page that follows a key)")
+	kind      = flag.String("kind", "", "create (the bucket), put, copy, get, head, delete, or list (the page that follows a key)")
 	ports     = flag.String("ports", "", "ports, separated by commas; the clients are spread over them")
 	clients   = flag.Int("clients", 1, "connections, each with one request at a time")
 	bucket    = flag.String("bucket", "bench", "the bucket")
 	first     = flag.Uint64("first", 0, "the number of the first object")
 	keys      = flag.Uint64("keys", 1, "the number of objects")
+	sources   = flag.Uint64("sources", 1, "copies are made from this many objects, whose numbers start at 0")
 	isOrdered = flag.Bool("ordered", false, "keys sort by their numbers, instead of being scattered")
 	isRandom  = flag.Bool("random", false, "picks objects at random, instead of each one once")
 	requests  = flag.Uint64("requests", math.MaxUint64, "ends after this many requests")
@@ -112,8 +113,8 @@ func main() {
 	r.Context, r.stop = signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	log.SetFlags(0)
 	flag.Parse()
-	if methods[*kind] == "" || *ports == "" || *clients < 1 || *keys < 1 || *size < stampBytes {
-		log.Fatal("object-load needs a known -kind, -ports, at least one client and one key, and a -size of at least 8; see -help")
+	if methods[*kind] == "" || *ports == "" || *clients < 1 || *keys < 1 || *sources < 1 || *size < stampBytes {
+		log.Fatal("object-load needs a known -kind, -ports, at least one client, key and source, and a -size of at least 8; see -help")
 	}
 	rand.Seed(time.Now().UnixNano())
 	// Idle threads of the scheduler spin, which would take time from the servers.
