@@ -10,17 +10,14 @@ extension BucketCopy {
 
     /// Makes the bucket. - Returns: whether the source has versions.
     func prepare(_ bucket: String, isNew: Bool) async throws -> Bool {
-        func versioning(at client: S3Client) async throws -> String {
-            try await client.setting("versioning", of: bucket).flatMap { try XMLReader.read($0).value("Status") } ?? ""
-        }
-        var status = try await versioning(at: source)
+        var status = try await source.versioning(of: bucket)
         // One wrong answer would leave all noncurrent versions behind.
-        if status.isEmpty { status = try await versioning(at: source) }
+        if status.isEmpty { status = try await source.versioning(of: bucket) }
         do { if isNew { try await target.send(.init(method: .PUT, bucket: bucket)) } } catch let error as MigrationError
             where error.code == "BucketAlreadyOwnedByYou"
         {}
         if status.isEmpty { return false }
-        if try await versioning(at: target) != "Enabled" {
+        if try await target.versioning(of: bucket) != "Enabled" {
             let document = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
             try await target.send(.init(method: .PUT, bucket: bucket, query: ["versioning": ""], body: Array(document.utf8)))
         }
@@ -69,6 +66,11 @@ extension BucketCopy {
 }
 
 extension S3Client {
+    /// Empty if the bucket has never had versioning.
+    func versioning(of bucket: String) async throws -> String {
+        try await setting("versioning", of: bucket).flatMap { try XMLReader.read($0).value("Status") } ?? ""
+    }
+
     func put(_ name: String, _ document: [UInt8], of bucket: String) async throws {
         try await send(.init(method: .PUT, bucket: bucket, query: [name: ""], body: document))
     }

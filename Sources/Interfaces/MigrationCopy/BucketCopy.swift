@@ -27,6 +27,8 @@ package final class BucketCopy: Sendable {
 
     /// When so many keys in a row have failed for a transient reason, a server is gone.
     private static let outageCountMax = 16
+    /// Beside the transfer of a larger object, a listing costs little, and a refused upload much.
+    private static let smallByteCountMax: UInt64 = 1 << 20
 
     let source: S3Client
     let target: S3Client
@@ -135,7 +137,11 @@ package final class BucketCopy: Sendable {
         // An overloaded MinIO lists nothing, and `confirm` then fails the run.
         let isStarved = try await theirs.nextKey() == nil && keyCounts.withLock { $0[bucket] ?? 0 } > 0
         let leftovers = Leftovers(run: self, destination: destination, isVersioned: isVersioned, trustsSource: !isStarved)
-        try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion])? in
+        // Without versions, `If-None-Match` notices whatever a listing of the key would show.
+        let hasNoVersions = isVersioned ? false : (try? await target.versioning(of: bucket)) == ""
+        var highest: ObjectKey?
+        // Their versions of a key, and ours if we know them.
+        try await inParallel(options.parallelCount) { () -> ([SourceVersion], [SourceVersion]?)? in
             let next = try await theirs.nextKey()
             while let key = try await ours.nextKey(), next.map({ key < $0 }) ?? true {
                 let listed = try await ours.nextHistory() ?? []
@@ -144,13 +150,15 @@ package final class BucketCopy: Sendable {
                 return ([], listed)
             }
             guard let history = try await theirs.nextHistory() else { return nil }
-            return (history, try await ours.nextKey() == history[0].key ? try await ours.nextHistory() ?? [] : [])
+            // A source may list its keys in another order than we do. Then our listing may have passed the key.
+            let isInOrder = highest.map { $0 < history[0].key } ?? true
+            if isInOrder { highest = history[0].key }
+            if try await ours.nextKey() == history[0].key { return (history, try await ours.nextHistory()) }
+            return (history, isInOrder && hasNoVersions && history[0].size <= Self.smallByteCountMax ? [] : nil)
         } work: { [self] history, listed in
-            let key = (history.first ?? listed[0]).key
-            // An attempt that has failed may have had an effect. And a source may list its keys in another order than we do.
-            var known = listed.isEmpty ? nil : listed
-            try await attempt(key, in: bucket) {
-                var present = if let known = known.take() { known } else { try await target.history(of: key, in: bucket) }
+            guard let key = (history.first ?? listed?.first)?.key else { preconditionFailure("one side has listed the key") }
+            func update(from known: [SourceVersion]?) async throws {
+                var present = if let known { known } else { try await target.history(of: key, in: bucket) }
                 let hasRemoved = try await leftovers.sweep(present, against: history)
                 if history.isEmpty { return }
                 if hasRemoved { present = try await target.history(of: key, in: bucket) }
@@ -159,6 +167,17 @@ package final class BucketCopy: Sendable {
                     present: isVersioned ? present : present.suffix(1),
                     isVersioned: isVersioned
                 ).perform()
+            }
+            // An attempt that has failed may have had an effect.
+            var unused = listed
+            try await attempt(key, in: bucket) {
+                let known = unused.take()
+                do { try await update(from: known) } catch let error as MigrationError
+                    where error.status == 412 && known?.isEmpty == true
+                {
+                    // Somebody has written the key since our listing.
+                    try await update(from: nil)
+                }
             }
         }
         try await takeUnlisted(after: theirs, in: bucket) { [self] key in

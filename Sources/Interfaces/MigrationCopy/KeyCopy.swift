@@ -79,7 +79,9 @@ struct KeyCopy {
             if version.isDeleteMarker {
                 try await target.putDeleteMarker()
             } else {
-                var object = try await original(version)
+                // Copying confirms it.
+                var object = try await SourceObject(run.source, bucket: destination.bucket, listed: version)
+                if controls.copiesLocks { try await object.requireVisibleLock() }
                 if !match.keepsTimes { object.keptMilliseconds = nil }
                 if try await !copy(object, to: target) { log.count { $0.unchecked += 1 } }
             }

@@ -92,7 +92,6 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     /// - Returns: a cipher for the object's own encryption, or else for the bucket's default.
     private func prepare(_ object: SourceObject) async throws -> ObjectCipher? {
         try await engine.checkRoom(CheckRoom(bucket: bucket.reference, key: key, byteCount: object.size), read: .eventual)
-        try await object.confirm()
         if bucket.info.controls.hasLock {
             try await object.requireVisibleLock()
         } else if object.isLocked {

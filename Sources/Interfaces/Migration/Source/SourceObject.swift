@@ -42,7 +42,7 @@ package struct SourceObject: Sendable {
         self.client = client
         name = (bucket, key, version)
         request = S3Client.Request(bucket: bucket, key: key, query: ["versionId": version])
-        var (asking, tagging) = (request, request)
+        var asking = request
         asking.method = .HEAD
         asking.headers["x-amz-checksum-mode"] = "ENABLED"
         let found: HTTPHeaders
@@ -57,27 +57,41 @@ package struct SourceObject: Sendable {
         headers = head.metadata
         keptMilliseconds = head.modifiedMilliseconds
         request.headers["if-match"] = head.tag
-        // Not every server tells in its headers whether there are tags, and policies depend on them.
-        tagging.query["tagging"] = ""
-        var tags: [ResourceTag] = []
+        headers["x-amz-tagging"] = try Self.text(of: try await tags(), countedIn: found)
+    }
+
+    /// Not every server tells in its headers whether there are tags, and policies depend on them.
+    private func tags() async throws -> [ResourceTag] {
+        let tagging = S3Client.Request(bucket: name.bucket, key: name.key, query: ["versionId": name.version, "tagging": ""])
         do {
-            tags = try await (client.document("Tagging", tagging).child("TagSet")?.children ?? [])
+            return try await (client.document("Tagging", tagging).child("TagSet")?.children ?? [])
                 .map { ResourceTag(key: $0.child("Key")?.text ?? "", value: $0.child("Value")?.text ?? "") }
-        } catch let error as MigrationError where error.status == 501 {}
+        } catch let error as MigrationError where error.status == 501 { return [] }
+    }
+
+    /// - Returns: nil if there are no tags.
+    private static func text(of tags: [ResourceTag], countedIn found: HTTPHeaders) throws -> String? {
         guard tags.count >= found.first(name: "x-amz-tagging-count").flatMap({ Int($0) }) ?? 0 else {
             throw MigrationError("the source counts more tags than it returns", kind: .unreachable)
         }
-        if !tags.isEmpty { headers["x-amz-tagging"] = tags.sorted { $0.key < $1.key }.headerText }
+        return tags.isEmpty ? nil : tags.sorted { $0.key < $1.key }.headerText
     }
 
     /// Looks it up again, because no checksum covers its metadata, tags, time, lock and encryption.
     package func confirm() async throws {
         let again = try await SourceObject(client, bucket: name.bucket, key: name.key, version: name.version)
+        guard agrees(with: again.head, tags: again.headers["x-amz-tagging"]) else { throw Self.difference }
+    }
+
+    private func agrees(with other: SourceHead, tags: String?) -> Bool {
         // Some servers count `Expires` from the time of the request.
-        guard again.headers.filter({ $0.key != "expires" }) == headers.filter({ $0.key != "expires" }),
-            again.head.modifiedMilliseconds == head.modifiedMilliseconds,
-            again.head.lock == head.lock, again.head.encryption == head.encryption
-        else { throw MigrationError("two answers of the source about it differ", kind: .unreachable) }
+        other.metadata.filter { $0.key != "expires" } == head.metadata.filter { $0.key != "expires" }
+            && tags == headers["x-amz-tagging"] && other.modifiedMilliseconds == head.modifiedMilliseconds
+            && other.lock == head.lock && other.encryption == head.encryption
+    }
+
+    private static var difference: MigrationError {
+        MigrationError("two answers of the source about it differ", kind: .unreachable)
     }
 
     private static func headers(ofGet request: S3Client.Request, _ client: S3Client) async throws -> HTTPHeaders {
@@ -136,6 +150,21 @@ package struct SourceObject: Sendable {
     func bytes(
         _ range: Range<UInt64>, checks: SourceBytes.Checks = .init(), progress: @escaping @Sendable (Int) -> Void = { _ in }
     ) async throws -> SourceBytes {
+        SourceBytes(try await open(range).body, byteCount: UInt64(range.count), checks: checks, progress: progress)
+    }
+
+    /// Begins to read all of it, with the guarantees of `confirm`. The GET's own headers are the second answer.
+    private func openConfirming() async throws -> S3Client.Body {
+        async let asking = tags()
+        let (found, body) = try await open(0..<size)
+        let again = try Self.text(of: try await asking, countedIn: found)
+        guard again == headers["x-amz-tagging"] else { throw Self.difference }
+        // A server may always give a GET other headers than a HEAD.
+        if (try? SourceHead(found)).map({ agrees(with: $0, tags: again) }) != true { try await confirm() }
+        return body
+    }
+
+    private func open(_ range: Range<UInt64>) async throws -> (headers: HTTPHeaders, body: S3Client.Body) {
         var request = request
         let span = range == 0..<size ? nil : "\(range.lowerBound)-\(range.upperBound - 1)"
         request.headers["range"] = span.map { "bytes=\($0)" }
@@ -143,7 +172,7 @@ package struct SourceObject: Sendable {
         guard EntityTag(ofSource: found.first(name: "etag") ?? "") == etag,
             span == nil || found.first(name: "content-range") == span.map({ "bytes \($0)/\(size)" })
         else { throw MigrationError("the response does not match the requested ETag or range") }
-        return SourceBytes(body, byteCount: UInt64(range.count), checks: checks, progress: progress)
+        return (found, body)
     }
 
     /// Reads all of it, or of the range.
@@ -154,6 +183,7 @@ package struct SourceObject: Sendable {
     }
 
     /// Copies it in the parts that it was uploaded in, so that the copy has the same ETag. With wrong bytes it never appears.
+    /// Nothing is written before the source has confirmed its first answer.
     /// A locked copy cannot be taken back, so without a checksum its bytes must come the same way twice.
     /// - Returns: whether the source has a checksum to compare with.
     package func copy<Target: CopyTarget>(to target: Target, progress: @escaping @Sendable (Int) -> Void = { _ in })
@@ -164,6 +194,7 @@ package struct SourceObject: Sendable {
         if etag.partCount == 0, size <= SourceHead.partByteCounts.upperBound {
             return try await copyWhole(to: target, progress)
         }
+        try await confirm()
         let original = try await originalParts()
         let upload = try await target.beginUpload(self)
         do {
@@ -199,7 +230,7 @@ package struct SourceObject: Sendable {
         if head.digest == .certain || head.digest == .likely && head.checksum == nil { checks.md5 = etag }
         let isChecked = checks.md5 != nil || checks.checksum != nil
         if !isChecked, target.locks(self) { checks.md5 = try await md5() }
-        let first = try await bytes(0..<size, checks: checks, progress: progress)
+        let first = SourceBytes(try await openConfirming(), byteCount: size, checks: checks, progress: progress)
         do { try await target.put(self, first) } catch {
             guard head.digest == .likely, checks.md5 != nil, await first.hasMismatched else { throw error }
             // Either the tag is no MD5, or the bytes were damaged on their way. Then they do not come the same way twice.
