@@ -84,16 +84,28 @@ extension ContractCase {
         try expectEqual(transaction.get([1], in: first), nil, "after a deletion")
         for _ in 0..<1000 { transaction.put([9], for: [2], in: first) }
         try expectEqual(transaction.get([2], in: first), [9], "after sorting across the savepoint")
-        // Beyond the size of a batch, writes are kept in another way.
-        let filling = [UInt8](repeating: 0, count: TransactionWork.batchByteCountMax)
-        transaction.put(filling, for: [4], in: large)
+        // Large writes, and all beyond the size of a batch, are kept in another way.
+        let filling = [UInt8](repeating: 0, count: 100_000)
+        func fill() {
+            let piece = [UInt8](repeating: 0, count: 8192)
+            for _ in 0...TransactionWork.batchByteCountMax / piece.count { transaction.put(piece, for: [4], in: large) }
+        }
+        for value in [filling, [6], filling] {
+            transaction.put(value, for: [2], in: first)
+            try expectEqual(transaction.get([2], in: first), value, "among large and small writes")
+        }
+        fill()
         transaction.put([8], for: [2], in: first)
         try expectEqual(transaction.get([2], in: first), [8], "in an oversized transaction")
         transaction.rollBack(to: savepoint)
         try expectEqual(transaction.get([2], in: first), nil, "a later key after a rollback")
         try expectEqual(transaction.get([1], in: first), [2], "after a rollback")
         transaction.delete([1], in: first)
-        transaction.put(filling, for: [4], in: large)
+        transaction.put(filling, for: [5], in: large)
+        transaction.put([6], for: [5], in: large)
+        transaction.put([6], for: [6], in: large)
+        transaction.put(filling, for: [6], in: large)
+        fill()
         transaction.delete([4], in: large)
         transaction.put([7], for: [1], in: first)
         let oversized = transaction.savepoint
@@ -102,6 +114,8 @@ extension ContractCase {
         try store.commit(transaction, durability: .buffered)
         try expectEqual(store.makeSnapshot().get([1], in: first), [7], "after the commit")
         try expectEqual(store.makeSnapshot().get([4], in: large), nil, "a deleted key after the commit")
+        try expectEqual(store.makeSnapshot().get([5], in: large), [6], "a small write over a large one")
+        try expectEqual(store.makeSnapshot().get([6], in: large), filling, "a large write over a small one")
     }
 
     func copying(_ harness: some KeyValueStoreHarness) throws {

@@ -48,13 +48,16 @@ struct TransactionOverlay {
     /// What a batch of a busy node has.
     private static let initialWriteCount = 32
     private static let initialByteCount = 28 << 10
+    /// A larger write gets memory of its own. In `bytes`, it would be copied again whenever that grows.
+    private static let smallByteCountMax = 32 << 10
 
     /// Of the committed state: writes of the same batch that lie in one of them stay.
     var deletedRanges: [DeletedRange] = []
     var workByteCount = 0
     private var families: [Family]
-    /// Keys and values of all writes, until it `isOversized`.
+    /// Keys and values of all small writes, until it `isOversized`.
     private var bytes: [UInt8] = []
+    private var hasWritesElsewhere = false
 
     init(familyCount: Int) {
         families = Array(repeating: Family(), count: familyCount)
@@ -62,7 +65,7 @@ struct TransactionOverlay {
 
     /// Enough for all writes in a RocksDB batch, which adds a type, a family and two lengths to each, and has a header.
     var batchByteCount: Int {
-        guard isOversized else { return bytes.count + 12 * families.reduce(1) { $0 + $1.writes.count } }
+        guard hasWritesElsewhere else { return bytes.count + 12 * families.reduce(1) { $0 + $1.writes.count } }
         var sum = 12
         unsafe forEach { _, key, value in sum += unsafe 12 + key.count + (value?.count ?? 0) }
         return sum
@@ -79,7 +82,7 @@ struct TransactionOverlay {
         let keyEnd = start + key.count
         let byteCount = unsafe key.count + (value?.count ?? 0)
         workByteCount &+= TransactionWork.accessByteCount &+ byteCount
-        if isOversized { return unsafe replace(value, for: key, in: family) }
+        if isOversized || byteCount > Self.smallByteCountMax { return unsafe replace(value, for: key, in: family) }
         bytes.append(addingCapacity: byteCount) { room in
             unsafe room.withUnsafeMutableBufferPointer { buffer, initializedCount in
                 // `copyMemory` stays within the room, which was made for the two.
@@ -101,6 +104,7 @@ struct TransactionOverlay {
     @inline(never)
     private mutating func replace(_ value: UnsafeRawBufferPointer?, for key: [UInt8], in family: ColumnFamily) {
         let write: Write = unsafe value.map { unsafe [UInt8]($0) }
+        hasWritesElsewhere = true
         families[family.index].sort(bytes)
         families[family.index].sorted.put(write, for: key)
     }
