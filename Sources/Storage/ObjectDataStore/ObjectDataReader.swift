@@ -45,18 +45,35 @@ package final class ObjectDataReader: Sendable {
         precondition(maxByteCount > 0)
         guard offset < body.length else { return ByteBuffer() }
         if let bytes = takeRemainder(at: offset, maxByteCount: maxByteCount) { return bytes }
-        let count = Int(min(UInt64(min(maxByteCount, Self.byteCountMax)), body.length - offset))
         return try await store.perform { [self] () throws(ObjectDataStoreError) in
-            var bytes = try readBlocks(covering: offset, byteCount: count)
-            guard let wanted = bytes.readSlice(length: count) else { preconditionFailure("blocks cover the range") }
-            if bytes.readableBytes > 0 {
-                // It may wait long for a slow client, and must not keep the other blocks in memory.
-                let isSlice = bytes.storageCapacity > BodyFormat.blockByteCount
-                let rest = Remainder(offset: offset + UInt64(count), bytes: isSlice ? ByteBuffer(buffer: bytes) : bytes)
-                remainder.withLock { $0 = rest }
-            }
-            return wanted
+            try readFile(at: offset, maxByteCount: maxByteCount)
         }
+    }
+
+    /// Opens a body and makes the first `read` in one job, which spares a request two switches between threads.
+    /// - Throws: what `ObjectDataStore.openReader` and `read` throw.
+    package static func open(
+        _ body: StoredBody, in store: ObjectDataStore, readingAt offset: UInt64, maxByteCount: Int
+    ) async throws(ObjectDataStoreError) -> (reader: ObjectDataReader, bytes: ByteBuffer) {
+        precondition(maxByteCount > 0)
+        return try await store.perform { () throws(ObjectDataStoreError) -> (reader: ObjectDataReader, bytes: ByteBuffer) in
+            let reader = try ObjectDataReader(body.id, length: body.length, store: store)
+            return (reader, offset < body.length ? try reader.readFile(at: offset, maxByteCount: maxByteCount) : ByteBuffer())
+        }
+    }
+
+    /// Blocks.
+    private func readFile(at offset: UInt64, maxByteCount: Int) throws(ObjectDataStoreError) -> ByteBuffer {
+        let count = Int(min(UInt64(min(maxByteCount, Self.byteCountMax)), body.length - offset))
+        var bytes = try readBlocks(covering: offset, byteCount: count)
+        guard let wanted = bytes.readSlice(length: count) else { preconditionFailure("blocks cover the range") }
+        if bytes.readableBytes > 0 {
+            // It may wait long for a slow client, and must not keep the other blocks in memory.
+            let isSlice = bytes.storageCapacity > BodyFormat.blockByteCount
+            let rest = Remainder(offset: offset + UInt64(count), bytes: isSlice ? ByteBuffer(buffer: bytes) : bytes)
+            remainder.withLock { $0 = rest }
+        }
+        return wanted
     }
 
     private func takeRemainder(at offset: UInt64, maxByteCount: Int) -> ByteBuffer? {

@@ -22,7 +22,13 @@ package final class FileBodyReader: StoredBodyReader {
 
     package func read(_ body: StoredBody, at offset: UInt64, maxByteCount: Int) async throws(BodyStoreError) -> ByteBuffer {
         do throws(ObjectDataStoreError) {
-            return try await reader(of: body).read(at: offset, maxByteCount: maxByteCount)
+            if let open = openBody.withLock({ $0 }), open.body == body {
+                return try await open.read(at: offset, maxByteCount: maxByteCount)
+            }
+            let (opened, bytes) = try await ObjectDataReader.open(
+                body, in: files, readingAt: offset, maxByteCount: maxByteCount)
+            openBody.withLock { $0 = opened }
+            return bytes
         } catch let failure {
             if failure.isOfBody { files.failedReads.add(body.id, at: offset) }
             guard let fallback, failure.isOfBody || purpose == .backup else { throw BodyStoreError(failure) }
@@ -37,13 +43,6 @@ package final class FileBodyReader: StoredBodyReader {
     }
 
     package func failedOffset(in body: BodyID) -> UInt64? { files.failedReads[body] }
-
-    private func reader(of body: StoredBody) async throws(ObjectDataStoreError) -> ObjectDataReader {
-        if let open = openBody.withLock({ $0 }), open.body == body { return open }
-        let opened = try await files.openReader(body)
-        openBody.withLock { $0 = opened }
-        return opened
-    }
 }
 
 /// Where the bytes of a stored body come from that this node's own store cannot give.
