@@ -53,6 +53,43 @@ struct BodyLifetimesTests {
         #expect(removed.all == [1, 2])
     }
 
+    @Test(
+        "A pinned set holds its released bodies until its last reader ends, however many sets are pinned", arguments: [0, 100])
+    func sets(otherCount: UInt64) {
+        let removed = Removed()
+        let lifetimes = removed.makeLifetimes()
+        let others = (0..<otherCount).map { BodySet([body(100 + $0)]) }
+        let set = BodySet([body(1), body(2), body(3)])
+        for other in others { lifetimes.pin(other) }
+        lifetimes.pin(set)
+        for other in others { lifetimes.unpin(other) }
+        lifetimes.pin(set)
+        lifetimes.release([body(1), body(2), body(4)])
+        lifetimes.unpin(set)
+        #expect(removed.all == [4])
+        lifetimes.unpin(set)
+        #expect(removed.all.sorted() == [1, 2, 4])
+    }
+
+    @Test("A body that a set lets go stays for another set or pin, and a hold forgets its release")
+    func overlappingSets() {
+        let removed = Removed()
+        let lifetimes = removed.makeLifetimes()
+        let (first, second) = (BodySet([body(1), body(2), body(3)]), BodySet([body(2)]))
+        lifetimes.pin(first)
+        lifetimes.pin(second)
+        lifetimes.endLookup(lifetimes.beginLookup(), pinning: [body(3)])
+        lifetimes.release([body(1), body(2), body(3)])
+        lifetimes.unpin(first)
+        #expect(removed.all == [1])
+        lifetimes.unpin([body(3)])
+        #expect(removed.all == [1, 3])
+        lifetimes.hold()
+        lifetimes.resume()
+        lifetimes.unpin(second)
+        #expect(removed.all == [1, 3])
+    }
+
     @Test("A lookup that found it holds it until its last pin goes")
     func pins() {
         let removed = Removed()

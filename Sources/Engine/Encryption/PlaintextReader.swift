@@ -112,11 +112,21 @@ private final class EncryptedParts: Sendable {
 
     /// Where the stored blocks end that hold the plaintext up to `end`.
     func storedEnd(of end: UInt64) -> UInt64? {
-        guard let part = parts.last(where: { $0.start < end }) else { return nil }
+        guard end > 0, let part = lastPart(upTo: end - 1) else { return nil }
         let size = CipherLayout.blockCount(of: min(part.size, end - part.start)) * UInt64(CipherLayout.blockByteCount)
         return part.storedStart + CipherLayout.storedSize(of: min(part.size, size))
     }
 
     /// Nil at the end.
-    func part(at offset: UInt64) -> Part? { parts.first { offset < $0.start + $0.size } }
+    func part(at offset: UInt64) -> Part? { lastPart(upTo: offset).flatMap { offset < $0.start + $0.size ? $0 : nil } }
+
+    /// The last part that starts at or before the offset.
+    private func lastPart(upTo offset: UInt64) -> Part? {
+        var (low, high) = (0, parts.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if parts[middle].start <= offset { low = middle + 1 } else { high = middle }
+        }
+        return low == 0 ? nil : parts[low - 1]
+    }
 }

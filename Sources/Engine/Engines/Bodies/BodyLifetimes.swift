@@ -1,4 +1,5 @@
 package import BodyIdentity
+package import MetadataState
 import NIOCore
 import Synchronization
 
@@ -41,6 +42,11 @@ package final class BodyLifetimes: Sendable {
         removeOutsideOfLock(state.withLock { $0.unpin(bodies) })
     }
 
+    /// Pins the bodies of a set at a cost that does not depend on their number. Call it before `endLookup`, and `unpin` later.
+    package func pin(_ set: BodySet) { state.withLock { $0.pin(set) } }
+
+    package func unpin(_ set: BodySet) { removeOutsideOfLock(state.withLock { $0.unpin(set) }) }
+
     /// Keeps the bodies that a lookup has found beyond its end. Call it before `endLookup`.
     ///
     /// - Returns: the number for `unreserve`.
@@ -81,11 +87,21 @@ struct BodyLifetimesState {
         var bodies: [BodyID]
     }
 
+    private struct SetPin {
+        let set: BodySet
+        var count = 1
+        var released: [BodyID] = []
+    }
+
+    /// Every released body is looked up in each pinned set, so further sets are pinned body by body.
+    private static let setCountMax = 32
+
     private var epoch: UInt64 = 0
     /// How many lookups are under way, by the epoch they began under: the first element is `oldestEpoch`, the last `epoch`.
     private var lookupCounts: CircularBuffer<Int> = [0]
     private var releases: CircularBuffer<Release> = []
     private var pins: [BodyID: Pin] = [:]
+    private var setPins: [SetPin] = []
     private var reservations: [(number: Int, bodies: BodyReservation)] = []
     private var reservationCount = 0
     var isHeld = false
@@ -105,10 +121,30 @@ struct BodyLifetimesState {
         return removable()
     }
 
+    mutating func pin(_ set: BodySet) {
+        if let place = setPins.firstIndex(where: { $0.set === set }) {
+            setPins[place].count += 1
+        } else if setPins.count < Self.setCountMax {
+            setPins.append(SetPin(set: set))
+        } else {
+            for body in set.ids { pins[body, default: Pin()].count += 1 }
+        }
+    }
+
+    /// One set may be pinned in both ways at once. Either way keeps all its bodies, so it does not matter which pin a reader undoes.
+    mutating func unpin(_ set: BodySet) -> [BodyID] {
+        guard let place = setPins.firstIndex(where: { $0.set === set }) else { return unpin(Array(set.ids)) }
+        setPins[place].count -= 1
+        guard setPins[place].count == 0 else { return [] }
+        let released = setPins.remove(at: place).released
+        return released.filter { !keep($0) }
+    }
+
     mutating func hold() {
         isHeld = true
         releases = []
         for id in pins.keys { pins[id]?.isReleased = false }
+        for place in setPins.indices { setPins[place].released = [] }
         for place in reservations.indices { reservations[place].bodies.forgetReleased() }
     }
 
@@ -164,6 +200,10 @@ struct BodyLifetimesState {
     /// Leaves a released body with a reservation or a pin that needs it. Returns false if there is none.
     private mutating func keep(_ body: BodyID) -> Bool {
         for place in reservations.indices where reservations[place].bodies.keep(body) { return true }
+        if let place = setPins.firstIndex(where: { $0.set.ids.contains(body) }) {
+            setPins[place].released.append(body)
+            return true
+        }
         pins[body]?.isReleased = true
         return pins[body] != nil
     }

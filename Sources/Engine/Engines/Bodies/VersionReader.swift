@@ -17,10 +17,10 @@ package struct VersionReader: ObjectBodyReader {
         pinned = nil
     }
 
-    /// - Parameter content: its bodies have been pinned for this reader.
-    init(_ content: ObjectContent, reader: any StoredBodyReader, _ lifetimes: BodyLifetimes) {
+    /// Pins the bodies, and ends the lookup that has found them.
+    init(_ content: ObjectContent, reader: any StoredBodyReader, ending lookup: UInt64, in lifetimes: BodyLifetimes) {
         self.content = content
-        pinned = PinnedBodies(content.storedBodies, reader: reader, lifetimes)
+        pinned = PinnedBodies(of: content, reader: reader, ending: lookup, in: lifetimes)
     }
 
     package func read(at offset: UInt64, maxByteCount: Int) async throws(EngineError) -> ByteBuffer {
@@ -54,14 +54,21 @@ package struct VersionReader: ObjectBodyReader {
 /// Stored bodies that are not deleted before this is released.
 private final class PinnedBodies: Sendable {
     let reader: any StoredBodyReader
+    private let set: BodySet?
+    /// Empty if there is a set.
     private let ids: [BodyID]
     private let lifetimes: BodyLifetimes
 
-    init(_ ids: [BodyID], reader: any StoredBodyReader, _ lifetimes: BodyLifetimes) {
-        self.ids = ids
+    init(of content: ObjectContent, reader: any StoredBodyReader, ending lookup: UInt64, in lifetimes: BodyLifetimes) {
+        set = content.bodySet
+        ids = content.bodySet == nil ? content.storedBodies : []
         self.reader = reader
         self.lifetimes = lifetimes
+        if let set { lifetimes.pin(set) }
+        lifetimes.endLookup(lookup, pinning: ids)
     }
 
-    deinit { lifetimes.unpin(ids) }
+    deinit {
+        if let set { lifetimes.unpin(set) } else { lifetimes.unpin(ids) }
+    }
 }

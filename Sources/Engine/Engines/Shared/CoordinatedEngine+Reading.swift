@@ -204,8 +204,7 @@ extension CoordinatedEngine {
             lifetimes.endLookup(lookup, pinning: [])
             throw error
         }
-        lifetimes.endLookup(lookup, pinning: content.storedBodies)
-        return (info, VersionReader(content, reader: makeBodyReader(for: .request), lifetimes))
+        return (info, VersionReader(content, reader: makeBodyReader(for: .request), ending: lookup, in: lifetimes))
     }
 
     // MARK: Listing

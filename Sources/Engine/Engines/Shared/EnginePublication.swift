@@ -78,7 +78,8 @@ package final class EnginePublication: Sendable {
         if let update = effects.changedAccess { access.apply(update) }
         publish(
             EngineView(
-                snapshot: snapshot, applied: applied, buckets: buckets, access: access, outside: effects.outside ?? old.outside)
+                snapshot: snapshot, applied: applied, buckets: buckets, access: access, outside: effects.outside ?? old.outside,
+                parts: old.parts)
         )
     }
 

@@ -24,15 +24,30 @@ package struct EngineReader {
     package func info(of request: GetObject) throws(MetadataReadError) -> ObjectInfo {
         let bucket = try bucket(request.bucket)
         let version = try version(request, in: bucket, withBytes: false)
+        if version.hasManyParts, let cached = cached(version, in: bucket) { return cached.info }
         return metadata.info(version, manifest: try metadata.manifest(of: version), in: bucket)
     }
 
     package func object(_ request: GetObject) throws(MetadataReadError) -> (info: ObjectInfo, content: ObjectContent) {
         let bucket = try bucket(request.bucket)
         let version = try version(request, in: bucket)
+        if version.hasManyParts, let cached = cached(version, in: bucket) { return cached }
         let manifest = try metadata.manifest(of: version)
-        let content = try metadata.content(of: version, manifest: manifest)
-        return (metadata.info(version, manifest: manifest, in: bucket), content)
+        var content = try metadata.content(of: version, manifest: manifest)
+        let info = metadata.info(version, manifest: manifest, in: bucket)
+        if version.hasManyParts {
+            content.bodySet = BodySet(content.storedBodies)
+            view.parts.insert(
+                PartCache.Entry(record: version.record, parts: info.parts, content: content), at: version.storeKey)
+        }
+        return (info, content)
+    }
+
+    private func cached(_ version: FoundVersion, in bucket: BucketRecord) -> (info: ObjectInfo, content: ObjectContent)? {
+        guard let entry = view.parts.entry(of: version) else { return nil }
+        var info = metadata.info(version, manifest: nil, in: bucket)
+        info.parts = entry.parts
+        return (info, entry.content)
     }
 
     /// Nil if some of its bytes are not in the store.

@@ -13,15 +13,19 @@ package final class EngineView: Sendable {
     package let access: AccessRecords
     /// Nil: the state has never had an outside store.
     package let outside: OutsideState?
+    /// Each view hands it on to that of the next commit.
+    package let parts: PartCache
 
     package init(
-        snapshot: RocksDBSnapshot, applied: AppliedRecord, buckets: BucketTable, access: AccessRecords, outside: OutsideState?
+        snapshot: RocksDBSnapshot, applied: AppliedRecord, buckets: BucketTable, access: AccessRecords, outside: OutsideState?,
+        parts: PartCache
     ) {
         self.snapshot = snapshot
         self.applied = applied
         self.buckets = buckets
         self.access = access
         self.outside = outside
+        self.parts = parts
     }
 
     /// The state that the snapshot has.
@@ -30,7 +34,7 @@ package final class EngineView: Sendable {
         let reader = MetadataReader(snapshot, tier: .all)
         self.init(
             snapshot: snapshot, applied: applied, buckets: try BucketTable(reader), access: try AccessRecords(reader),
-            outside: try reader.outsideState())
+            outside: try reader.outsideState(), parts: PartCache())
     }
 }
 

@@ -17,6 +17,9 @@ package struct FoundVersion: Hashable, Sendable {
             ? record.revision : RecordHash.contribution(KeySchema.objects, storeKey, record.encode()).legacyRevision
     }
 
+    /// Such a manifest is decoded only where blocking is allowed, and then cached: one of 10,000 parts takes a millisecond.
+    var hasManyParts: Bool { record.etag.partCount > 64 && record.flags.contains(.hasManifest) }
+
     func info(manifest: ManifestRecord?, versioning: BucketVersioning) -> ObjectInfo {
         let parts = manifest?.parts.map {
             ObjectPart(
@@ -35,9 +38,6 @@ package struct FoundVersion: Hashable, Sendable {
 }
 
 extension MetadataReader {
-    /// Manifests of more parts than this are read only where blocking is allowed: decoding one of 10,000 parts takes a millisecond.
-    private static var manifestPartCountMaxInMemory: Int { 64 }
-
     // MARK: Looking up a version
 
     /// The version that a GET or HEAD of `key` means.
@@ -115,7 +115,7 @@ extension MetadataReader {
     /// The parts and where their bytes are; `nil` unless the version was made by a multipart upload.
     package func manifest(of version: FoundVersion) throws(MetadataReadError) -> ManifestRecord? {
         guard version.record.flags.contains(.hasManifest) else { return nil }
-        if tier == .memory, version.record.etag.partCount > Self.manifestPartCountMaxInMemory { throw .needsDisk }
+        if tier == .memory, version.hasManyParts { throw .needsDisk }
         guard let manifest = try self.manifest(at: version.storeKey) else {
             throw .failed(.corruption, "a multipart object has no manifest")
         }

@@ -23,6 +23,8 @@ package struct ObjectContent: Hashable, Sendable {
     package let byteCount: UInt64
     /// False: the inline bytes are not as many as the segments name.
     package let isConsistent: Bool
+    /// The same as `storedBodies`, if this content is in the `PartCache`.
+    package internal(set) var bodySet: BodySet?
 
     package init(inline: ByteBuffer) {
         let length = UInt64(inline.readableBytes)
