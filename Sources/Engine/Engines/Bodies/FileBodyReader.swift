@@ -75,7 +75,7 @@ extension BodyStoreError {
         case .missing, .damaged: self.init(reported: reported, isLoss: true)
         case .failed(let cause): self.init(reported: reported, isLoss: cause.code == .io, fileError: cause)
         case .noSpace(let cause), .tooManyOpenFiles(let cause): self.init(reported: reported, isLoss: false, fileError: cause)
-        case .closed, .writerEnded: self.init(reported: reported, isLoss: false)
+        case .reserved, .closed, .writerEnded: self.init(reported: reported, isLoss: false)
         }
     }
 }
