@@ -354,7 +354,7 @@ let package = Package(
             ["Addresses", "OpenID", "Crypto", "CryptoExtras", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
         tests(
             "Tests/PeerTransportTests",
-            ["Addresses", "LogTestKit", "PeerTransport", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
+            ["Addresses", "LogTestKit", "PeerTransport", "Crypto", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
         tests("Tests/ProgramMainTests", ["KeyValueStore", "ProgramMain", "ArgumentParser"]),
         tests(
             "Tests/PromotionCoreTests",

@@ -5,100 +5,146 @@ import Raft
 import ReplicaCore
 import Testing
 
-@Suite struct BodyUploadTests {
+/// Node 1 as a sender, with a window of 100 bytes. The calls are about stream 1 unless they name another.
+struct TestSender {
     static let three = Configuration(voters: [NodeID(1), NodeID(2), NodeID(3)], learners: [NodeID(4)])
 
-    static func at(_ milliseconds: UInt64) -> ClockReading { ClockReading.zero.adding(milliseconds: milliseconds) }
+    var sender: BodySender
+    private var settings = BodyUploadSettings()
+    private var now = ClockReading.zero
+    private let (configuration, requirement, windows): (Configuration, BodyUpload.Requirement, [NodeID: Int]?)
 
-    /// Of node 1.
-    static func upload(
-        _ configuration: Configuration = three, _ requirement: BodyUpload.Requirement = .majority, windows: [NodeID: Int]? = nil
-    ) -> BodyUpload {
-        var settings = BodyUploadSettings()
-        settings.windowByteCount = 100
-        settings.patienceMilliseconds = 50
-        settings.stallMilliseconds = 1_000
-        return BodyUpload(
-            BodyID(origin: 1, sequence: 1), by: NodeID(1), in: configuration, requirement: requirement, settings: settings,
-            windows: windows, at: at(0))
+    init(
+        _ configuration: Configuration = three, _ requirement: BodyUpload.Requirement = .majority,
+        windows: [NodeID: Int]? = nil,
+        credit: UInt64 = 1_000
+    ) {
+        (self.configuration, self.requirement, self.windows) = (configuration, requirement, windows)
+        (settings.windowByteCount, settings.spareWindowCount, settings.creditByteCount) = (100, 0, credit)
+        (settings.patienceMilliseconds, settings.stallMilliseconds) = (50, 1_000)
+        sender = BodySender(settings)
     }
 
-    static func gaveUp(_ nodes: UInt64..., because failure: BodyFailure? = nil) -> [BodyUpload.Action] {
-        nodes.flatMap { node -> [BodyUpload.Action] in
-            [.gaveUp(NodeID(node), failure)] + (node == 1 ? [] : [.abort(NodeID(node))])
+    var upload: BodyUpload? { sender.uploads[1] }
+
+    mutating func takeActions() -> [BodyUpload.Action] { sender.takeSteps().map(\.action) }
+
+    /// The streams whose batches have been sent, and to whom.
+    mutating func takeSent() -> [String] {
+        sender.takeSteps().compactMap { step in
+            guard case .send(let peers) = step.action else { return nil }
+            return "\(step.stream) to \(peers.map(\.rawValue))"
         }
+    }
+
+    mutating func offer(_ byteCount: Int, isLast: Bool = false, on stream: BodyStream = 1) {
+        if sender.uploads[stream] == nil {
+            let upload = BodyUpload(
+                BodyID(origin: 1, sequence: stream), by: NodeID(1), in: configuration, requirement: requirement,
+                settings: settings,
+                windows: windows)
+            sender.begin(upload, as: stream)
+        }
+        sender.offer(byteCount: byteCount, isLast: isLast, on: stream, at: now)
+    }
+
+    /// Offers a batch that has room.
+    mutating func send(_ byteCount: Int, isLast: Bool = false, on stream: BodyStream = 1) {
+        offer(byteCount, isLast: isLast, on: stream)
+        let sent = takeSent()
+        #expect(sent.count == 1)
+    }
+
+    mutating func change(_ change: (inout BodyUpload) -> Void) { sender.change(1, at: now, change) }
+
+    mutating func accept(_ byteCount: UInt64, by nodes: UInt64..., on stream: BodyStream = 1) {
+        for node in nodes { sender.accepted(byteCount, on: stream, by: NodeID(node), at: now) }
+    }
+
+    mutating func end(on nodes: UInt64..., because failure: BodyFailure? = nil, stream: BodyStream = 1) {
+        for node in nodes { sender.ended(stream, on: NodeID(node), failure, at: now) }
+    }
+
+    mutating func grant(_ byteCount: UInt64, by node: UInt64) { sender.granted(byteCount, by: NodeID(node), at: now) }
+
+    mutating func pass(_ milliseconds: UInt64) {
+        now = now.adding(milliseconds: milliseconds)
+        sender.tick(after: milliseconds, at: now)
+    }
+
+    mutating func expect(_ expected: [BodyUpload.Action], at location: SourceLocation = #_sourceLocation) {
+        let actions = takeActions()
+        #expect(actions == expected, sourceLocation: location)
+    }
+
+    mutating func expectSent(_ expected: String..., at location: SourceLocation = #_sourceLocation) {
+        let sent = takeSent()
+        #expect(sent == expected, sourceLocation: location)
+    }
+}
+
+@Suite struct BodyUploadTests {
+    static func gaveUp(_ nodes: UInt64..., because failure: BodyFailure? = nil) -> [BodyUpload.Action] {
+        nodes.flatMap { [.gaveUp(NodeID($0), failure), .abort(NodeID($0))] as [BodyUpload.Action] }
     }
 
     static func held(by nodes: UInt64...) -> BodyUpload.Action { .resume(.success(nodes.map { NodeID($0) })) }
 
     @Test("A majority of the voters decides; a learner is no voter")
     func majority() {
-        var upload = Self.upload()
-        upload.send(byteCount: 10, at: Self.at(1))
-        upload.finish(at: Self.at(2))
-        upload.wait(for: .quorum)
-        upload.durable(on: NodeID(4))
-        upload.durable(on: NodeID(2))
-        var actions = upload.takeActions()
-        #expect(actions.isEmpty)
-        upload.failed(on: NodeID(1), .storage)
-        actions = upload.takeActions()
-        #expect(actions == Self.gaveUp(1, because: .storage))
-        upload.durable(on: NodeID(3))
-        actions = upload.takeActions()
-        #expect(actions == [Self.held(by: 2, 3, 4), .end])
+        var node = TestSender()
+        node.send(10, isLast: true)
+        node.change { $0.wait(for: .quorum) }
+        node.end(on: 4, 2)
+        node.expect([])
+        node.end(on: 1, because: .storage)
+        node.expect([.gaveUp(NodeID(1), .storage)])
         // What has failed stays so, whatever it says later.
-        upload.durable(on: NodeID(1))
-        #expect(upload.replicas[0].phase == .failed(.storage))
+        node.end(on: 1)
+        node.expect([])
+        node.end(on: 3)
+        node.expect([Self.held(by: 2, 3, 4), .end])
     }
 
     @Test("Sending again helps only where a connection broke", arguments: ["connection", "stall", "space", "own disk"])
     func resending(after fault: String) {
-        var upload = Self.upload()
-        upload.send(byteCount: 10, at: Self.at(0))
-        for node: UInt64 in [1, 4] { upload.accepted(10, by: NodeID(node), at: Self.at(0)) }
-        if fault == "stall" { upload.tick(after: 1_000, at: Self.at(1_000)) }
-        if fault == "own disk" { upload.failed(on: NodeID(1), .storage) }
-        for node: UInt64 in [2, 3] { upload.failed(on: NodeID(node), fault == "space" ? .noSpace : .unreachable) }
-        #expect(upload.chanceOfResending { _ in true } == (fault == "connection" ? .won : .lost))
-        #expect(upload.chanceOfResending { $0 == NodeID(4) } == (fault == "connection" ? .pending : .lost))
-        _ = upload.takeActions()
-        upload.withdraw()
-        let actions = upload.takeActions()
-        #expect(actions == [.abort(NodeID(4)), .end])
+        var node = TestSender()
+        node.send(10)
+        node.accept(10, by: 4)
+        if fault == "stall" { node.pass(1_000) }
+        if fault == "own disk" { node.end(on: 1, because: .storage) }
+        node.end(on: 2, 3, because: fault == "space" ? .noSpace : .missing)
+        #expect(node.upload?.chanceOfResending { _ in true } == (fault == "connection" ? .won : .lost))
+        #expect(node.upload?.chanceOfResending { $0 == NodeID(4) } == (fault == "connection" ? .pending : .lost))
+        _ = node.takeActions()
+        node.change { $0.withdraw() }
+        node.expect([.abort(NodeID(4)), .end])
     }
 
     @Test("The others may still get there when the writer has gone on")
     func late() {
-        var upload = Self.upload()
-        upload.finish(at: Self.at(0))
-        for node: UInt64 in 1...2 { upload.durable(on: NodeID(node)) }
-        upload.wait(for: .quorum)
-        var actions = upload.takeActions()
-        #expect(actions == [Self.held(by: 1, 2)])
-        #expect(upload.receivers == [NodeID(3), NodeID(4)])
-        upload.durable(on: NodeID(3))
-        actions = upload.takeActions()
-        #expect(actions.isEmpty)
-        upload.failed(on: NodeID(4), .noSpace)
-        actions = upload.takeActions()
-        #expect(actions == Self.gaveUp(4, because: .noSpace) + [.end])
+        var node = TestSender()
+        node.send(10, isLast: true)
+        node.end(on: 1, 2)
+        node.change { $0.wait(for: .quorum) }
+        node.expect([Self.held(by: 1, 2)])
+        node.end(on: 3)
+        node.expect([])
+        node.end(on: 4, because: .noSpace)
+        node.expect([.gaveUp(NodeID(4), .noSpace), .end])
     }
 
     @Test("It is lost when the rest is no majority; all voters are needed where all are asked for")
     func lost() {
         for (requirement, failing) in [(.majority, [1, 3]), (.all, [4, 2])] as [(BodyUpload.Requirement, [UInt64])] {
-            var upload = Self.upload(Self.three, requirement)
-            upload.wait(for: .room)
-            upload.send(byteCount: 200, at: Self.at(0))
-            _ = upload.takeActions()
-            upload.wait(for: .room)
-            upload.failed(on: NodeID(failing[0]), .noSpace)
-            var actions = upload.takeActions()
-            #expect(actions == Self.gaveUp(failing[0], because: .noSpace))
-            upload.failed(on: NodeID(failing[1]), .noSpace)
-            actions = upload.takeActions()
-            guard case .resume(.failure(let error))? = actions.last else {
+            var node = TestSender(TestSender.three, requirement)
+            node.send(200)
+            node.offer(10)
+            node.change { $0.wait(for: .room) }
+            node.end(on: failing[0], because: .noSpace)
+            node.expect([.gaveUp(NodeID(failing[0]), .noSpace)])
+            node.end(on: failing[1], because: .noSpace)
+            guard case .resume(.failure(let error))? = node.takeActions().last else {
                 Issue.record("the writer waits on")
                 continue
             }
@@ -108,112 +154,95 @@ import Testing
 
     @Test("When the writer gives up, all peers forget what they have")
     func cancelled() {
-        var upload = Self.upload()
-        upload.finish(at: Self.at(0))
-        upload.durable(on: NodeID(2))
-        upload.cancel()
-        let actions = upload.takeActions()
-        let peers = [2, 3, 4].map { NodeID($0) }
-        #expect(actions == peers.flatMap { [.abort($0), .discard($0)] as [BodyUpload.Action] } + [.end])
+        var node = TestSender()
+        node.send(10, isLast: true)
+        node.end(on: 2)
+        node.change { $0.cancel() }
+        node.expect([2, 3, 4].flatMap { [.abort(NodeID($0)), .discard(NodeID($0))] as [BodyUpload.Action] } + [.end])
     }
 
     @Test("While members change both halves must hold it")
     func joint() {
         var configuration = Configuration(voters: [NodeID(1), NodeID(2), NodeID(3)])
         configuration.outgoingVoters = [NodeID(1), NodeID(4), NodeID(5)]
-        var upload = Self.upload(configuration)
-        upload.finish(at: Self.at(1))
-        upload.wait(for: .quorum)
-        for node: UInt64 in [1, 2] { upload.durable(on: NodeID(node)) }
-        var actions = upload.takeActions()
-        #expect(actions.isEmpty)
-        upload.durable(on: NodeID(5))
-        actions = upload.takeActions()
-        #expect(actions == [Self.held(by: 1, 2, 5)])
+        var node = TestSender(configuration)
+        node.send(10, isLast: true)
+        node.change { $0.wait(for: .quorum) }
+        node.end(on: 1, 2)
+        node.expect([])
+        node.end(on: 5)
+        node.expect([Self.held(by: 1, 2, 5)])
     }
 
-    @Test("A write waits for a quorum's room, and for the others only as long as its patience lasts")
+    @Test("A batch waits for a quorum's room, and for the others only as long as its patience lasts")
     func room() {
-        var upload = Self.upload()
-        upload.send(byteCount: 100, at: Self.at(1))
-        upload.wait(for: .room)
-        upload.accepted(50, by: NodeID(1), at: Self.at(2))
-        // Time that a quorum needs is no patience with the others.
-        upload.tick(after: 60, at: Self.at(2))
-        upload.accepted(1, by: NodeID(2), at: Self.at(2))
-        upload.tick(after: 49, at: Self.at(2))
-        var actions = upload.takeActions()
-        #expect(actions.isEmpty)
-        upload.tick(after: 5, at: Self.at(2))
-        actions = upload.takeActions()
-        #expect(actions == Self.gaveUp(3, 4) + [Self.held()])
-        // Without them both others are needed.
-        upload.send(byteCount: 60, at: Self.at(3))
-        upload.wait(for: .room)
-        upload.tick(after: 60, at: Self.at(3))
-        actions = upload.takeActions()
-        #expect(actions.isEmpty)
+        var node = TestSender()
+        node.send(100)
+        node.offer(100)
+        node.change { $0.wait(for: .room) }
+        // Time in which the quorum is busy is no patience with the others.
+        node.accept(49, by: 2)
+        node.pass(60)
+        node.accept(50, by: 2)
+        node.pass(49)
+        node.expect([])
+        node.pass(1)
+        node.expect(Self.gaveUp(3, 4) + [.send(to: [NodeID(2)]), Self.held()])
+        // Without them the other is needed.
+        node.offer(10)
+        node.pass(60)
+        node.expect([])
     }
 
-    @Test("A write never waits for a learner")
+    @Test("A batch never waits for a learner")
     func learner() {
-        var upload = Self.upload()
-        upload.send(byteCount: 100, at: Self.at(0))
-        for node: UInt64 in 1...3 { upload.accepted(100, by: NodeID(node), at: Self.at(0)) }
-        upload.wait(for: .room)
-        let actions = upload.takeActions()
-        #expect(actions == Self.gaveUp(4) + [Self.held()])
+        var node = TestSender()
+        node.send(100)
+        node.accept(100, by: 2, 3)
+        node.offer(100)
+        node.expect(Self.gaveUp(4) + [.send(to: [NodeID(2), NodeID(3)])])
     }
 
-    @Test("A distant voter has several windows, unless many uploads share them", arguments: [1, 8, 9])
-    func windows(concurrentCount: Int) {
-        var upload = Self.upload(windows: [NodeID(1): 1, NodeID(2): 4])
-        upload.concurrentCount = concurrentCount
-        #expect(upload.receivers == [NodeID(2)])
-        upload.send(byteCount: 399, at: Self.at(0))
-        upload.accepted(399, by: NodeID(1), at: Self.at(0))
-        upload.wait(for: .room)
-        let actions = upload.takeActions()
-        #expect(actions == (concurrentCount <= 8 ? [Self.held()] : []))
+    @Test("A distant voter has several windows, unless its credit is less", arguments: [400, 399] as [UInt64])
+    func windows(credit: UInt64) {
+        var node = TestSender(windows: [NodeID(1): 1, NodeID(2): 4], credit: credit)
+        node.send(399)
+        node.offer(1)
+        node.expect(credit == 400 ? [.send(to: [NodeID(2)])] : [])
         // The voter that was left out can take its place.
-        upload.failed(on: NodeID(2), .noSpace)
-        #expect(upload.chanceOfResending { _ in true } == .won)
+        node.end(on: 2, because: .noSpace)
+        #expect(node.upload?.chanceOfResending { _ in true } == .won)
     }
 
-    @Test("Who takes nothing of what it has is given up; who has taken all is not")
+    @Test("Who makes no progress with what it has is given up; who has taken all is not")
     func stalls() {
-        var upload = Self.upload()
-        func tick(at milliseconds: UInt64) -> [BodyUpload.Action] {
-            upload.tick(after: 0, at: Self.at(milliseconds))
-            return upload.takeActions()
-        }
-        upload.send(byteCount: 10, at: Self.at(0))
-        for node: UInt64 in [1, 2, 4] { upload.accepted(10, by: NodeID(node), at: Self.at(1)) }
-        var actions = tick(at: 999)
-        #expect(actions.isEmpty)
-        actions = tick(at: 1_000)
-        #expect(actions == Self.gaveUp(3))
+        var node = TestSender()
+        node.send(10)
+        node.accept(10, by: 2, 4)
+        node.pass(999)
+        node.expect([])
+        node.pass(1)
+        node.expect(Self.gaveUp(3))
         // The client was slow: their time begins with what comes next.
-        upload.send(byteCount: 10, at: Self.at(60_000))
-        actions = tick(at: 60_999)
-        #expect(actions.isEmpty)
-        for node: UInt64 in [1, 2, 4] { upload.accepted(20, by: NodeID(node), at: Self.at(60_999)) }
-        upload.finish(at: Self.at(70_000))
-        actions = tick(at: 70_999)
-        #expect(actions.isEmpty)
-        actions = tick(at: 71_000)
-        #expect(actions == Self.gaveUp(1, 2, 4))
+        node.pass(60_000)
+        node.send(10, isLast: true)
+        // Node 2 works through other uploads for a long time.
+        node.pass(999)
+        node.grant(1_000, by: 2)
+        node.pass(999)
+        node.expect(Self.gaveUp(4))
+        node.pass(1)
+        node.expect(Self.gaveUp(2))
     }
 
     @Test("A replica that says what cannot be is given up")
     func nonsense() {
-        var upload = Self.upload()
-        upload.send(byteCount: 10, at: Self.at(0))
-        upload.accepted(11, by: NodeID(2), at: Self.at(1))
-        upload.durable(on: NodeID(3))
-        upload.accepted(3, by: NodeID(9), at: Self.at(1))
-        let actions = upload.takeActions()
-        #expect(actions == Self.gaveUp(2, 3, because: .protocolViolation))
-        #expect(upload.receivers == [NodeID(4)])
+        var node = TestSender()
+        node.send(10)
+        node.accept(11, by: 2)
+        node.end(on: 3)
+        node.accept(3, by: 9)
+        node.expect(Self.gaveUp(2, 3, because: .protocolViolation))
+        #expect(node.upload?.receivers == [NodeID(4)])
     }
 }

@@ -28,6 +28,20 @@ struct BodyExchangeTests {
         }
     }
 
+    @Test(
+        "Bodies of any length reach all nodes, also to and from a node of release 1.0.0",
+        arguments: [[], [1], [2]] as [Set<UInt64>])
+    func lengths(formerNodes: Set<UInt64>) async throws {
+        try await BodyNode.withCluster(formerNodes: formerNodes) { node, peers in
+            for length in [1, 1 << 20, (1 << 20) + 1, 2 << 20, BodyNode.longContent.readableBytes] {
+                let content = try #require(BodyNode.longContent.getSlice(at: 0, length: length))
+                let receipt = try await node.upload(.all, content)
+                #expect(receipt.holders == [1, 2, 3])
+                for member in [node] + peers { #expect(await member.has(receipt.body, content)) }
+            }
+        }
+    }
+
     @Test("An upload that no quorum has space for fails, and leaves no file")
     func noQuorum() async throws {
         try await BodyNode.withCluster { node, peers in
@@ -42,7 +56,7 @@ struct BodyExchangeTests {
     func lostSender() async throws {
         try await BodyNode.withCluster { node, peers in
             let writer = try await ReplicatedBodyStore(node.keeper, requirement: .majority).makeWriter()
-            try await writer.write(BodyNode.content)
+            try await writer.write(BodyNode.longContent)
             for peer in peers {
                 try await eventually { !peer.paths().isEmpty }
                 node.exchange.lost(peer.id)
@@ -50,7 +64,7 @@ struct BodyExchangeTests {
                 try await eventually { peer.paths().isEmpty }
             }
             let body = try await writer.finish().body
-            for peer in peers { try await eventually { await peer.has(body) } }
+            for peer in peers { try await eventually { await peer.has(body, BodyNode.longContent) } }
         }
     }
 
@@ -58,7 +72,7 @@ struct BodyExchangeTests {
     func closingReceiver() async throws {
         try await BodyNode.withCluster { node, peers in
             let writer = try await ReplicatedBodyStore(node.keeper, requirement: .majority).makeWriter()
-            try await writer.write(BodyNode.content)
+            try await writer.write(BodyNode.longContent)
             for peer in peers {
                 try await eventually { !peer.paths().isEmpty }
                 await peer.exchange.close()

@@ -9,6 +9,8 @@ import Testing
     static let id = BodyID(origin: 1 << 60 | 3, sequence: 4)
     static let bytes = ByteBuffer(bytes: (0..<200_000).map { UInt8(truncatingIfNeeded: $0) })
     static let messages: [BodyMessage] = [
+        .batch(34, BodyBatch(id, offset: 1 << 40, bytes, tableChecksum: nil)),
+        .batch(35, BodyBatch(id, offset: 0, bytes, tableChecksum: 36)), .credit(byteCount: 37),
         .open(1, id), .data(.max, offset: 1 << 40, bytes), .finish(2, length: 3, tableChecksum: 4), .abort(5),
         .streams([]), .streams([6, 7]), .discard([id]), .accepted(8, byteCount: 9), .durable(10),
         .failed(11, .noSpace), .read(request: 12, id, offset: 131_072, byteCount: 1 << 20),
@@ -31,6 +33,8 @@ import Testing
     @Test("Messages come back as they were written", arguments: messages)
     func roundTrip(message: BodyMessage) throws {
         #expect(try BodyMessage(decoding: Self.encoded(message)) == message)
+        let (head, rest) = message.encoded()
+        #expect(try BodyMessage(decoding: head, rest: rest ?? ByteBuffer()) == message)
     }
 
     @Test("What is cut short, or followed by something, is no message", arguments: messages)

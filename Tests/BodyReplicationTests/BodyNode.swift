@@ -15,9 +15,11 @@ import Synchronization
 import Testing
 
 /// A real keeper and exchange, with a disk in memory and a loopback port. A `LocalEngine` stands in for the replicated log.
-final class BodyNode: PeerTransportDelegate, Sendable {
+final class BodyNode: PeerTransportDelegate, BatchLaneDelegate, Sendable {
     /// Two whole blocks and a short one.
     static let content = ByteBuffer(bytes: (1...3).flatMap { [UInt8](repeating: UInt8($0), count: 100_000) })
+    /// Several batches and a short one.
+    static let longContent = ByteBuffer(bytes: (1...33).flatMap { [UInt8](repeating: UInt8($0), count: 200_000) })
     private static let owner = Owner(canonicalID: "o", displayName: "O")
     private static let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
@@ -40,8 +42,10 @@ final class BodyNode: PeerTransportDelegate, Sendable {
     private let ignoredCount = Mutex<Int?>(nil)
 
     /// Gives the test three connected voters. No real timeout is short enough to strike, unless the test sets one.
+    /// - Parameter formerNodes: lack the batch lane, as release 1.0.0 does.
     static func withCluster(
-        readMilliseconds: UInt64 = 600_000, _ test: (_ node: BodyNode, _ peers: [BodyNode]) async throws -> Void
+        readMilliseconds: UInt64 = 600_000, formerNodes: Set<UInt64> = [],
+        _ test: (_ node: BodyNode, _ peers: [BodyNode]) async throws -> Void
     ) async throws {
         var configuration = LocalEngineConfiguration(keyValuePath: "/memory/kv", objectDataPath: "/memory/mx", logger: logger)
         configuration.isStoreInMemory = true
@@ -50,9 +54,9 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         let (state, loop) = (try LocalEngine(configuration), MultiThreadedEventLoopGroup.singleton.next())
         var settings = BodyExchangeSettings()
         settings.readMilliseconds = readMilliseconds
-        settings.receptionMilliseconds = 600_000
+        settings.reception.silenceMilliseconds = 600_000
         settings.upload.stallMilliseconds = 600_000
-        let nodes = try (1...3).map { try BodyNode($0, state, settings, on: loop) }
+        let nodes = try (1...3).map { try BodyNode($0, state, settings, isFormer: formerNodes.contains($0), on: loop) }
         do {
             try await state.write(CreateBucket(name: "bucket", owner: owner, location: ""))
             try await connect(nodes, on: loop)
@@ -62,12 +66,16 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         await state.close()
     }
 
-    private init(_ number: UInt64, _ state: LocalEngine, _ settings: BodyExchangeSettings, on loop: any EventLoop) throws {
+    private init(
+        _ number: UInt64, _ state: LocalEngine, _ settings: BodyExchangeSettings, isFormer: Bool, on loop: any EventLoop
+    ) throws {
         (id, self.state) = (NodeID(number), state)
         var patient = PeerTransportSettings()
         (patient.handshakeMilliseconds, patient.stallMilliseconds) = (600_000, 600_000)
         transport = PeerTransport(
-            identity: PeerIdentity(cluster: 1, node: number, incarnation: number), eventLoop: loop, settings: patient,
+            identity: PeerIdentity(cluster: 1, node: number, incarnation: number), eventLoop: loop,
+            batchLoops: isFormer ? nil : MultiThreadedEventLoopGroup.singleton, settings: patient,
+            tls: try PeerTransportTLS(secrets: ["the secret of this cluster"]),
             logger: Self.logger)
         files = try ObjectDataStore.open("/mx", disk, node: UInt16(number), threadCount: 1, Self.logger)
         var keeping = BodyKeeperSettings()
@@ -77,7 +85,8 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         let (ledger, hold) = (BodyLedger(keeping.ledger), RestoreHold(files))
         let reserve = SpaceReserve(reservedByteCount: 1 << 20) { [disk] in try? disk.availableByteCount(at: "/mx") }
         exchange = BodyExchange(
-            transport, node: id, store: files, ledger: ledger, hold: hold, reserve: reserve, threads: state.readThreads,
+            transport, batchLane: transport.batchLane, node: id, store: files, ledger: ledger, hold: hold, reserve: reserve,
+            threads: state.readThreads,
             settings: settings, logger: Self.logger)
         keeper = BodyKeeper(
             exchange, publication: state.publication, settings: keeping, clock: clock, onReport: { _ in },
@@ -93,7 +102,9 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         var (members, contacts) = (Configuration(), [PeerContact]())
         members.voters = nodes.map(\.id)
         for node in nodes {
-            let bound = try await loop.flatSubmit { node.transport.start(host: "127.0.0.1", port: 0, delegate: node) }.get()
+            let bound = try await loop.flatSubmit {
+                node.transport.start(host: "127.0.0.1", port: 0, delegate: node, batchDelegate: node)
+            }.get()
             let number = node.id.rawValue
             contacts.append(PeerContact(node: number, incarnation: number, address: "127.0.0.1:\(bound.port ?? 0)"))
             node.exchange.configure(BodyPeers(of: node.id, in: members))
@@ -103,7 +114,7 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         for node in nodes {
             for peer in nodes where peer !== node {
                 try await eventually {
-                    try await loop.submit { node.transport.isConnected(to: peer.id.rawValue, lane: .body) }.get()
+                    try await loop.submit { node.exchange.isConnected(to: peer.id) }.get()
                 }
             }
         }
@@ -138,10 +149,12 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         }
     }
 
-    func upload(_ requirement: BodyUpload.Requirement = .majority) async throws(EngineError) -> BodyReceipt {
+    func upload(_ requirement: BodyUpload.Requirement = .majority, _ content: ByteBuffer = BodyNode.content)
+        async throws(EngineError) -> BodyReceipt
+    {
         let writer = try await ReplicatedBodyStore(keeper, requirement: requirement).makeWriter()
         do throws(EngineError) {
-            try await writer.write(Self.content)
+            try await writer.write(content)
             return try await writer.finish()
         } catch {
             await writer.abort()
@@ -170,8 +183,15 @@ final class BodyNode: PeerTransportDelegate, Sendable {
     }
 
     /// Whether this node's own file is whole.
-    func has(_ body: StoredBody) async -> Bool {
-        (try? await files.openReader(body).read(at: 0, maxByteCount: 1 << 20)) == Self.content
+    func has(_ body: StoredBody, _ content: ByteBuffer = BodyNode.content) async -> Bool {
+        var all = ByteBuffer()
+        while all.writerIndex < body.length {
+            guard let piece = try? await files.openReader(body).read(at: UInt64(all.writerIndex), maxByteCount: 1 << 20) else {
+                return false
+            }
+            all.writeImmutableBuffer(piece)
+        }
+        return all == content
     }
 
     /// Of the files of bodies, finished or not.
@@ -203,6 +223,12 @@ final class BodyNode: PeerTransportDelegate, Sendable {
         return ignoredCount.withLock { ($0? += 1) != nil } || exchange.received(body, from: peer)
     }
 
+    func received(_ head: ByteBuffer, payload: ByteBuffer, from peer: PeerIdentity) -> Bool {
+        receivedByteCount.withLock { $0 += head.readableBytes + payload.readableBytes }
+        return ignoredCount.withLock { ($0? += 1) != nil } || exchange.received(head, payload: payload, from: peer)
+    }
+
+    func receivingPayload(from node: UInt64) {}
     func readCompleted() {}
     func connected(_ peer: PeerIdentity, version: UInt16) {}
     func connectionLost(_ node: UInt64) { exchange.lost(NodeID(node)) }

@@ -5,9 +5,11 @@ import ObjectDataStore
 import Testing
 
 @Suite struct BackPressureTests {
-    @Test("A writer in front of a slow disk goes on only when the disk has all but one of its batches")
+    @Test(
+        "A writer in front of a slow disk goes on only when the disk has all but a few of its batches, which it writes together"
+    )
     func slowDisk() async throws {
-        let threads = NIOThreadPool(numberOfThreads: 2)
+        let threads = NIOThreadPool(numberOfThreads: 8)
         threads.start()
         let disk = SlowDisk()
         let store = try ObjectDataStore(
@@ -20,10 +22,11 @@ import Testing
             try await writer.write(batch)
             acceptedCount += 1
             // Read after acceptance: the disk may have taken more by now, never less.
-            #expect(acceptedCount - disk.writtenBatchCount < 2)
+            #expect(acceptedCount - disk.writtenBatchCount <= ObjectDataWriter.writeCountMax)
         }
         _ = try await writer.finish()
         #expect(disk.writtenBatchCount == 12)
+        #expect((2...ObjectDataWriter.writeCountMax).contains(disk.concurrentCountMax))
         try await threads.shutdownGracefully()
     }
 }
@@ -48,7 +51,7 @@ import Testing
         for buffer in buffers { try await writer.write(buffer) }
         let body = try await writer.finish()
         let given = [0, 1, 4].map { unsafe buffers[$0].withUnsafeReadableBytes { UInt(bitPattern: $0.baseAddress) } }
-        let written = disk.batchAddresses
+        let written = disk.batchAddresses.sorted { $0.key < $1.key }.map(\.value)
         #expect(written.count == 5)
         #expect([written[0], written[1], written[4]] == given)
         #expect(!given.contains(written[2]) && !given.contains(written[3]))

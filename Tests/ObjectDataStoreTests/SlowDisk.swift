@@ -10,8 +10,9 @@ final class SlowDisk: FileSystem {
     private let memory: FaultyFileSystem
     private let written = Atomic<Int>(0)
 
-    /// Where the batches lay in memory.
-    private let addresses = Mutex<[UInt]>([])
+    /// Where the batches lay in memory, by their place in the file.
+    private let addresses = Mutex<[UInt64: UInt]>([:])
+    private let concurrent = Mutex((count: 0, countMax: 0))
 
     private let reportsSizesLate: Bool
     private let afterWrite: @Sendable (any File) throws(FileSystemError) -> Void
@@ -25,7 +26,8 @@ final class SlowDisk: FileSystem {
         self.afterWrite = afterWrite
     }
 
-    var batchAddresses: [UInt] { addresses.withLock { $0 } }
+    var concurrentCountMax: Int { concurrent.withLock { $0.countMax } }
+    var batchAddresses: [UInt64: UInt] { addresses.withLock { $0 } }
     var writtenBatchCount: Int { written.load(ordering: .acquiring) }
 
     func open(_ path: String, _ mode: OpenMode) throws(FileSystemError) -> any File {
@@ -54,8 +56,10 @@ final class SlowDisk: FileSystem {
         var path: String { file.path }
         func write(_ bytes: UnsafeRawBufferPointer, at offset: UInt64) throws(FileSystemError) {
             if bytes.count == ObjectDataWriter.batchByteCount {
-                usleep(3_000)
-                disk.addresses.withLock { $0.append(UInt(bitPattern: bytes.baseAddress)) }
+                disk.concurrent.withLock { $0 = ($0.count + 1, max($0.countMax, $0.count + 1)) }
+                usleep(20_000)
+                disk.concurrent.withLock { $0.count -= 1 }
+                disk.addresses.withLock { $0[offset] = UInt(bitPattern: bytes.baseAddress) }
             }
             unsafe try file.write(bytes, at: offset)
             if bytes.count == ObjectDataWriter.batchByteCount { disk.written.add(1, ordering: .releasing) }

@@ -15,12 +15,12 @@ struct ConnectionTests {
             try await waitUntil { try await second.isConnected(to: 1) }
             #expect(first.events == [.connected(2, version: 1)])
             #expect(second.events == [.connected(1, version: 1)])
-            for lane in PeerLane.allCases {
+            for lane in PeerLane.framed {
                 for number in 0..<100 { #expect(try await first.send("\(lane) \(number)", to: second, lane: lane)) }
             }
             #expect(try await second.send("back", to: first))
             try await waitUntil { second.frames.count == 400 && first.frames.count == 1 }
-            for lane in PeerLane.allCases {
+            for lane in PeerLane.framed {
                 let frames = second.frames.filter { $0.lane == lane }
                 #expect(frames.map { String(buffer: $0.body) } == (0..<100).map { "\(lane) \($0)" })
             }

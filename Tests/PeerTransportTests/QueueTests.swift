@@ -93,7 +93,7 @@ struct QueueTests {
     func early() async throws {
         let first = TestNode(node: 1) { _ in
         } greeting: { transport, node in
-            for lane in PeerLane.allCases {
+            for lane in PeerLane.framed {
                 for number in 0..<10 {
                     #expect(transport.send(ByteBuffer(string: "\(number)"), to: node, lane: lane))
                 }
@@ -102,7 +102,7 @@ struct QueueTests {
         }
         try await connected(first) { second in
             try await waitUntil { second.frames.count == 40 }
-            for lane in PeerLane.allCases {
+            for lane in PeerLane.framed {
                 #expect(second.frames.filter { $0.lane == lane }.map { String(buffer: $0.body) } == (0..<10).map { "\($0)" })
             }
             #expect(first.events == [.connected(2, version: 1)])

@@ -105,7 +105,7 @@ final class SilentPeer: Sendable {
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             received.writeImmutableBuffer(unwrapInboundIn(data))
-            if lane == nil { lane = try? PeerOpening.lane(from: &received) }
+            if lane == nil { lane = try? PeerOpening.lane(from: &received)?.lane }
             guard let lane, let hello = try? reader.next(from: &received), hello.kind == .hello(lane) else { return }
             context.channel.setOption(.autoRead, value: false).whenFailure { Issue.record($0) }
             let welcome = PeerHandshake(

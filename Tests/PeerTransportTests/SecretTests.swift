@@ -83,14 +83,14 @@ struct SecretTests {
     func silence() async throws {
         let node = TestNode(node: 2, tls: try Security.secrets([Self.secret]).tls)
         try await withNodes(node, admission: { _ in nil }) {
-            for lane in PeerLane.allCases {
+            for lane in PeerLane.framed {
                 let raw = try await RawPeer(port: node.port, opening: lane)
                 try await raw.send(RawPeer.hello(to: 2, as: 1, lane: lane))
                 try await waitUntil { raw.isClosed }
                 // At most an alert of TLS: its record has a type, a version, a length of 2, a level and a reason.
                 #expect(raw.received.readableBytes == 0 || raw.received.readableBytes == 7, "\(raw.received)")
             }
-            #expect(try await node.statistics().handshakesFailed == UInt64(PeerLane.allCases.count))
+            #expect(try await node.statistics().handshakesFailed == UInt64(PeerLane.framed.count))
         }
     }
 

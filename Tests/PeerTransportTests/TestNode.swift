@@ -116,10 +116,10 @@ final class TestNode: PeerTransportDelegate, @unchecked Sendable {
     /// On all lanes, those that have a loop of their own among them.
     func isConnected(to node: UInt64) async throws -> Bool {
         let here = try await statistics().peers.first { $0.node == node }?.isConnected
-        guard let bulk = transport.bulk else { return here == PeerLanes { _ in true } }
+        guard let bulk = transport.bulk else { return here == PeerLanes { $0 != .batch } }
         let there = try await bulk.eventLoop.submit { bulk.statistics.peers.first { $0.node == node }?.isConnected }.get()
         let lanes = BulkLoopTests.bulkLanes
-        return there == PeerLanes { lanes.contains($0) } && here == PeerLanes { !lanes.contains($0) }
+        return there == PeerLanes { lanes.contains($0) } && here == PeerLanes { !lanes.contains($0) && $0 != .batch }
     }
 
     // MARK: What the transport says
@@ -216,4 +216,9 @@ func waitUntil(_ condition: () async throws -> Bool) async throws {
     while try await !condition() {
         try await Task.sleep(for: .milliseconds(2))
     }
+}
+
+extension PeerLane {
+    /// The lanes of ordinary frames.
+    static let framed = allCases.filter { $0 != .batch }
 }

@@ -46,7 +46,7 @@ private struct Connection {
             receiverIncarnation: 10)
         stream.writeImmutableBuffer(hello.encoded())
         var reader = PeerHandshakeReader()
-        precondition((try? PeerOpening.lane(from: &stream)) == .control && (try? reader.next(from: &stream)) == hello)
+        precondition((try? PeerOpening.lane(from: &stream))?.lane == .control && (try? reader.next(from: &stream)) == hello)
     }
 
     mutating func frame(_ body: ByteBuffer) -> [ByteBuffer] {

@@ -3,7 +3,7 @@ import BodyIdentity
 import Logging
 package import NIOCore
 package import PeerTransport
-import Raft
+package import Raft
 import ReplicaCore
 import Synchronization
 
@@ -16,7 +16,7 @@ extension BodyExchange: BatchLaneDelegate {
 
     func takesBatches(_ peer: NodeID) -> Bool { transport.version(of: peer.rawValue) ?? 0 >= BatchLane.versionMin }
 
-    func isConnected(to peer: NodeID) -> Bool {
+    package func isConnected(to peer: NodeID) -> Bool {
         transport.isConnected(to: peer.rawValue, lane: .body)
             && (!takesBatches(peer) || batchLane?.isConnected(to: peer.rawValue) == true)
     }

@@ -84,7 +84,7 @@ package final class BodyKeeper: BodyFallback {
             missingCount: missingCount, missingByteCount: missingByteCount, orphanCount: orphanCount,
             lostCount: lostCount.load(ordering: .relaxed),
             importedByteCount: exchange.importedByteCount.load(ordering: .relaxed),
-            counts: counts, scrub: scrub.round)
+            transfers: exchange.figures, counts: counts, scrub: scrub.round)
     }
 
     // MARK: Reading what is not here
@@ -177,6 +177,7 @@ package struct BodyKeeperStatus: Sendable {
     package var lostCount = 0
     /// Received from other sites on the lane of bodies since the start.
     package var importedByteCount: UInt64 = 0
+    package var transfers = BodyTransferFigures()
     package var counts: BodyCounts
     /// Nil before the first round.
     package var scrub: BodyScrub.Round?

@@ -127,6 +127,13 @@ extension PrometheusMetricsFactory {
                 bodies.counts.repairedBodies),
             .counter("bodies_repaired_bytes", "Total size of the repaired bodies in bytes.", bodies.counts.repairedBytes),
             .counter("bodies_imported_bytes", "Bytes of bodies received from other sites.", bodies.importedByteCount),
+            .gauge("bodies_waiting_uploads", "Uploads that wait for a peer to have room.", bodies.transfers.waitingUploadCount),
+            .gauge(
+                "bodies_outstanding_bytes", "Bytes of uploads that peers have been sent and have not written.",
+                bodies.transfers.outstandingByteCount),
+            .gauge(
+                "bodies_unwritten_bytes", "Bytes of the peers' uploads that wait for this node's disk.",
+                bodies.transfers.heldByteCount),
             .counter("bodies_repaired_blocks", "Blocks rewritten from a peer's copy.", bodies.counts.repairedBlocks),
             .counter("bodies_remote_reads", "Reads served from a peer's copy.", bodies.counts.remoteReads),
             .counter(

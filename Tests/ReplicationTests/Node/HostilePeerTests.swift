@@ -36,7 +36,7 @@ struct HostilePeerTests {
         node.replica.raft.electionTicks = 10
         var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: "\(directory)/mx")
         configuration.reservedByteCount = 0
-        configuration.bodyExchange.receptionCountMax = 100
+        configuration.bodyExchange.reception.receptionCountMax = 100
         let engine = try ReplicatedEngine(configuration)
         do {
             let address = try await engine.start()

@@ -54,6 +54,6 @@ package final class PartCache: Sendable {
             state.recentByteCount += entry.byteCount - (replaced?.byteCount ?? 0)
             return (oldest, replaced)
         }
-        _ = consume dropped
+        withExtendedLifetime(dropped) {}
     }
 }
