@@ -10,6 +10,8 @@ package struct ClusterVersion: Hashable, Comparable, Sendable, CustomStringConve
     package static let oldestServed = ClusterVersion(14)
     /// The rules of release 1.1.0 that replace unsafe defaults.
     package static let safeDefaults = ClusterVersion(15)
+    /// A copy can share the bodies of its source.
+    package static let sharedCopies = ClusterVersion(15)
     /// What this build knows.
     package static let newest = ClusterVersion(15)
 

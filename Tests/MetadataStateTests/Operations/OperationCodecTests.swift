@@ -36,6 +36,16 @@ import Testing
             CompleteMultipartUpload(upload: upload, parts: [CompletedPart(number: 1, etag: .tag(long), checksum: nil)]).change,
             CheckObject(bucket: reference, key: key, conditions: WriteConditions(ifNoneMatch: [.tag(long)])).change,
         ]
+        let source = SharedSource(bucket: "other", key: key, versionID: .null, revision: 9)
+        let (stored, etag) = (StoredBody(id: Sample.bodyID(1), length: 7), EntityTag(high: 1, low: 2))
+        changes.append(ShareObject(source, bucket: reference, key: key, owner: owner).change)
+        changes.append(
+            ShareObject(
+                source, bucket: reference, key: key, checksum: checksum, attributes: attributes, owner: owner,
+                conditions: conditions, protection: Sample.encrypted
+            ).change)
+        changes.append(
+            SharePart(source, upload: upload, number: 2, body: stored, etag: etag, checksum: checksum, crc64: 3).change)
         if let check = try? CheckEmpty(bucket: reference, prefix: key.bytes) { changes.append(check.change) }
         return changes
     }()

@@ -42,7 +42,7 @@ import Testing
         let counts: [OperationType: Int] = [
             .putObject: 1, .deleteObject: 1, .renameObject: 2, .updateMetadata: 1, .completeMultipartUpload: 1,
             .setObjectTagging: 1, .setObjectACL: 1, .checkObject: 1, .putProtectedObject: 1, .deleteWithRelease: 1,
-            .setObjectLock: 1, .expireObjects: 1, .rewrapKey: 1, .readObject: 1, .setAttributes: 1,
+            .setObjectLock: 1, .expireObjects: 1, .rewrapKey: 1, .readObject: 1, .setAttributes: 1, .shareObject: 1,
         ]
         for change in Self.changes { #expect(change.objectKeys.count == counts[change.opType, default: 0], "\(change.opType)") }
     }

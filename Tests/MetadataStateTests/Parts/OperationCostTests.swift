@@ -204,6 +204,15 @@ import Testing
             try harness.make(Sample.versioning("b", .suspended))
             return Sample.delete("b", name)
         case .renameObject: return Sample.rename(other, to: name)
+        case .shareObject:
+            return ShareObject(try harness.source(other), bucket: bucket, key: key, attributes: attributes, owner: Sample.owner)
+                .change
+        case .sharePart:
+            let upload = try harness.begin(name)
+            try harness.makeEach([Sample.part(upload, 1, external), Sample.delete("b", name)])
+            try harness.make(Sample.put("b", other, Sample.stored(1), attributes: attributes))
+            let body = StoredBody(id: Sample.bodyID(1), length: 200_000)
+            return SharePart(try harness.source(other), upload: upload, number: 1, body: body, etag: Sample.partETag(1)).change
         case .setAttributes:
             try harness.make(Sample.versioning("b", .enabled))
             return SetObjectAttributes(bucket: bucket, key: Sample.key(other), attributes: attributes).change

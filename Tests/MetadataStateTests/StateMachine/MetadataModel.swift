@@ -153,7 +153,7 @@ struct MetadataModel: Equatable {
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects,
             .pauseLifecycle,
-            .noteBackup, .checkEmpty,
+            .noteBackup, .checkEmpty, .shareObject, .sharePart,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
             .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
@@ -251,7 +251,7 @@ struct MetadataModel: Equatable {
                 cursors[request.name] = request.position
                 return .success(.done)
             case .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects, .pauseLifecycle, .markTime,
-                .noteBackup,
+                .noteBackup, .shareObject, .sharePart,
                 .rewrapKey, .readObject,
                 .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
                 .forgetRequests, .outside, .tidyParts, .recoverBodies:

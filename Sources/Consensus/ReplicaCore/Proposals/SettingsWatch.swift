@@ -35,7 +35,8 @@ extension Entry {
         guard kind == Command.operationCode, count > typeOffset else { return kind != Command.openSessionCode }
         switch OperationType(rawValue: payload.storage[start + typeOffset]) {
         case .putObject, .putProtectedObject, .deleteObject, .deleteWithRelease, .updateMetadata, .renameObject,
-            .setObjectTagging, .createMultipartUpload, .createProtectedUpload, .putPart, .putPartWithCRC64,
+            .setObjectTagging, .createMultipartUpload, .createProtectedUpload, .putPart, .putPartWithCRC64, .shareObject,
+            .sharePart,
             .completeMultipartUpload, .abortMultipartUpload, .tidyParts, .expireObjects, .markTime, .trimChanges, .setCursor,
             .grantLease, .grantUserLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .forgetRequests:
             return false

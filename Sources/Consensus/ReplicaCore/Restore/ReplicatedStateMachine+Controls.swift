@@ -48,6 +48,7 @@ extension ReplicatedStateMachine {
         case .putObject(let request): key = request.key
         case .completeMultipartUpload(let request): key = request.upload.key
         case .setAttributes(let request): key = request.key
+        case .shareObject(let request): key = request.key
         case .renameObject(let request): key = request.destination
         default: return false
         }

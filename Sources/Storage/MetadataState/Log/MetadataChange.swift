@@ -61,6 +61,8 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case checkEmpty = 55
     case setAttributes = 56
     case fenceSessionCall = 59
+    case shareObject = 60
+    case sharePart = 61
 
     /// It changes nothing, and its reply says nothing.
     package var isCheck: Bool { self == .checkObject || self == .checkEmpty }
@@ -113,6 +115,8 @@ package enum MetadataChange: Hashable, Sendable {
     indirect case noteBackup(NoteBackup)
     indirect case checkEmpty(CheckEmpty)
     indirect case setAttributes(SetObjectAttributes)
+    indirect case shareObject(ShareObject)
+    indirect case sharePart(SharePart)
 }
 
 extension MetadataChange {
@@ -162,6 +166,8 @@ extension MetadataChange {
         case .noteBackup(let request): visitor.visit(request)
         case .checkEmpty(let request): visitor.visit(request)
         case .setAttributes(let request): visitor.visit(request)
+        case .shareObject(let request): visitor.visit(request)
+        case .sharePart(let request): visitor.visit(request)
         }
     }
 
@@ -211,6 +217,8 @@ extension MetadataChange {
         case .noteBackup: try NoteBackup(from: &decoder).change
         case .checkEmpty: try CheckEmpty(from: &decoder).change
         case .setAttributes: try SetObjectAttributes(from: &decoder).change
+        case .shareObject: try ShareObject(from: &decoder).change
+        case .sharePart: try SharePart(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

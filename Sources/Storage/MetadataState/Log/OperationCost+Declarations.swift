@@ -56,6 +56,7 @@ extension RenameObject {
 
 extension UpdateObjectMetadata { var cost: OperationCost { .edit } }
 extension SetObjectAttributes { var cost: OperationCost { .version + .lookup + .inlineBody } }
+extension ShareObject { var cost: OperationCost { .version * 2 + .inlineBody * 2 } }
 extension SetObjectTagging { var cost: OperationCost { .edit } }
 extension SetObjectACL { var cost: OperationCost { .edit } }
 extension SetObjectLock { var cost: OperationCost { .edit } }
@@ -80,6 +81,7 @@ extension ExpireObjects {
 
 extension CreateMultipartUpload { var cost: OperationCost { .rewrite } }
 extension PutPart { var cost: OperationCost { .version + .inlineBody } }
+extension SharePart { var cost: OperationCost { .version + .lookup * 2 + .inlineBody } }
 
 extension CompleteMultipartUpload {
     var cost: OperationCost {

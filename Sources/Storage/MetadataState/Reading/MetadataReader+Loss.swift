@@ -22,7 +22,7 @@ extension MetadataReader {
         return bodies
     }
 
-    /// In the order of the store. Reads all versions if several share one of the bodies, because its reference does not name them.
+    /// In the order of the store. Reads all versions and parts if several share one of the bodies, because its reference does not name them.
     package func objects(needing bodies: Set<BodyID>) throws(MetadataReadError) -> [LostObject] {
         var versionKeys: Set<[UInt8]> = []
         var (partKeys, isShared) = ([UploadID: [UInt16]](), false)
@@ -54,6 +54,7 @@ extension MetadataReader {
             else { throw .malformedKey }
             try add(key, .version(version.flags.versionID(at: position)), size: version.size, at: version.writtenMilliseconds)
         }
+        if isShared { partKeys = try parts(needing: bodies) }
         var uploads = try cursor(in: KeySchema.uploads, from: [], to: [0xFF])
         while uploads.isValid, !partKeys.isEmpty {
             guard let upload = uploads.withKey({ KeySchema.uploadID(in: $0) }) else { throw .malformedKey }
@@ -82,6 +83,20 @@ extension MetadataReader {
             try all.step()
         }
         return keys
+    }
+
+    private func parts(needing bodies: Set<BodyID>) throws(MetadataReadError) -> [UploadID: [UInt16]] {
+        var numbers: [UploadID: [UInt16]] = [:]
+        var all = try cursor(in: KeySchema.parts, from: [], to: [0xFF])
+        while all.isValid {
+            if let id = try all.decodeValue(PartRecord.decode).storedBodyID, bodies.contains(id) {
+                let key = all.copiedKey
+                guard let (upload, number) = unsafe KeySchema.part(in: key.span.bytes) else { throw .malformedKey }
+                numbers[upload, default: []].append(number)
+            }
+            try all.step()
+        }
+        return numbers
     }
 
     func bucketNames() throws(MetadataReadError) -> [BucketID: String] {

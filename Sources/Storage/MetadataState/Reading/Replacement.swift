@@ -15,6 +15,8 @@ package struct Replacement: Hashable, Sendable {
     package struct Needs: Hashable, Sendable {
         package var bodies: [StoredBody] = []
         package var key: WrappedKey?
+
+        package init(bodies: [StoredBody] = [], key: WrappedKey? = nil) { (self.bodies, self.key) = (bodies, key) }
     }
 
     package let bucket: BucketReference
@@ -93,5 +95,5 @@ extension MetadataReader {
 }
 
 extension PartRecord {
-    fileprivate var storedBody: StoredBody? { storedBodyID.map { StoredBody(id: $0, length: storedSize) } }
+    var storedBody: StoredBody? { storedBodyID.map { StoredBody(id: $0, length: storedSize) } }
 }

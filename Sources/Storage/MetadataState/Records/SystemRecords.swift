@@ -167,7 +167,7 @@ package struct BodyReference: Hashable, Sendable {
         case version(key: [UInt8])
         /// An uploaded part, by its key in `parts`.
         case part(key: [UInt8])
-        /// So many versions, of which one was made by renaming another. At least one.
+        /// So many versions, parts and part lists, after a rename or a copy has shared the body. At least one.
         case versions(count: UInt64)
     }
 
@@ -184,9 +184,9 @@ package struct BodyReference: Hashable, Sendable {
         self.length = length
     }
 
-    /// Whether it counts a version that would be the only one otherwise.
+    /// Whether it counts a version or a part that would be the only one otherwise.
     func isShared(as alone: BodyReference) -> Bool {
-        guard case .versions = owner, case .version = alone.owner else { return false }
+        guard case .versions = owner else { return false }
         return length == alone.length
     }
 

@@ -42,7 +42,7 @@ extension MetadataStateMachine {
         return stored.record
     }
 
-    /// One more version needs a body.
+    /// One more version or part needs a body.
     func share(_ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
         try updateReference(id, &writer) { reference in
             var count: UInt64 = 1

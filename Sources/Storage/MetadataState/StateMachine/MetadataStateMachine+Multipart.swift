@@ -82,8 +82,9 @@ extension MetadataStateMachine {
         return .uploadCreated(id)
     }
 
+    /// - Parameter source: the version that has the body already. Nil: the body is new.
     mutating func putPart(
-        _ request: PutPart, _ context: ChangeContext,
+        _ request: PutPart, sharing source: SharedSource? = nil, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> MetadataReply {
         let bucket = try bucket(request.upload.bucket, writer)
@@ -103,7 +104,11 @@ extension MetadataStateMachine {
                 throw .refused(.invalidArgument, "the part's checksum is not of the upload's algorithm")
             }
         }
-        try requireUnreferenced(request.body, writer)
+        if let source {
+            try requireSharable(request.body, of: source, for: bucket, isEncrypted: isEncrypted, writer)
+        } else {
+            try requireUnreferenced(request.body, writer)
+        }
         let key = KeySchema.part(request.upload.uploadID, request.number)
         let old = try writer.read(key, in: KeySchema.parts, PartRecord.decode)
         let size = isEncrypted ? try plaintextSize(of: request.body) : request.body.byteCount
@@ -134,7 +139,11 @@ extension MetadataStateMachine {
             try refer(to: Array(description.readableBytesView), account: bucket.owner, &writer)
         case .stored(let stored, _):
             record.location = .stored(stored.id)
-            try addReference(to: stored, from: .part(key: key), &writer, &effects)
+            if source == nil {
+                try addReference(to: stored, from: .part(key: key), &writer, &effects)
+            } else {
+                try share(stored.id, &writer)
+            }
         }
         try charge(bucket, bytes: size &- oldSize, objects: 0, weight: record.weight - (old?.record.weight ?? 0), &writer)
         writer.put(record.encode(), for: key, in: KeySchema.parts, replacing: old?.contribution)

@@ -244,7 +244,8 @@ extension MetadataStateMachine {
             if content.sharesBodies {
                 try share(id, &writer)
             } else {
-                try updateReference(id, &writer) { $0.owner = .version(key: key) }
+                // The version takes the place of the part, which leaves a count as it is.
+                try updateReference(id, &writer) { if case .part = $0.owner { $0.owner = .version(key: key) } }
             }
         }
     }

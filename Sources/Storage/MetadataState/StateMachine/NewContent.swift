@@ -124,7 +124,7 @@ extension MetadataStateMachine {
 extension MetadataChange {
     fileprivate var checksForLostParts: Bool {
         switch self {
-        case .renameObject, .setAttributes, .completeMultipartUpload, .expireObjects: true
+        case .renameObject, .setAttributes, .shareObject, .completeMultipartUpload, .expireObjects: true
         default: false
         }
     }

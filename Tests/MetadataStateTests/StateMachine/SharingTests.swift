@@ -1,0 +1,134 @@
+import BodyIdentity
+import InMemoryStorage
+import MetadataState
+import Testing
+
+extension ApplyHarness {
+    /// The newest version of a key in "b".
+    func source(_ key: String = "k") throws -> SharedSource {
+        let found = try reader.version(of: Sample.key(key), id: nil, in: bucket())
+        return SharedSource(bucket: "b", key: Sample.key(key), versionID: found.id, revision: found.revision)
+    }
+}
+
+@Suite struct SharingTests {
+    private static let body = StoredBody(id: Sample.bodyID(1), length: 5 << 20)
+    private static let put = Sample.put("b", "k", Sample.stored(1, length: 5 << 20))
+
+    private func copy(_ source: SharedSource, to key: String, in bucket: String = "b") -> MetadataChange {
+        ShareObject(source, bucket: Sample.reference(bucket), key: Sample.key(key), owner: Sample.owner).change
+    }
+
+    private func part(_ source: SharedSource, _ upload: MultipartUploadReference, _ number: UInt16) -> MetadataChange {
+        SharePart(source, upload: upload, number: number, body: Self.body, etag: Sample.partETag(number)).change
+    }
+
+    private func harness(parts: UInt16) throws -> ApplyHarness {
+        var harness = try ApplyHarness(coordinating: .unversioned, then: Sample.createBucket("c"))
+        if parts == 0 { try harness.make(Self.put) } else { try harness.putObject("k", parts: parts, external: false) }
+        try harness.tidy()
+        return harness
+    }
+
+    @Test(
+        "Bodies go with the last object that has them, in any bucket", arguments: [0, 2, 17, 100] as [UInt16], [false, true])
+    func outliving(parts: UInt16, isSourceFirst: Bool) throws {
+        var harness = try harness(parts: parts)
+        let bodies = try harness.storedBodyIDs()
+        try harness.make(copy(harness.source(), to: "copy", in: "c"))
+        #expect(try harness.counters(of: "c") == harness.counters(of: "b"))
+        let deletions = [Sample.delete("b", "k"), Sample.delete("c", "copy")]
+        try harness.make(deletions[isSourceFirst ? 0 : 1])
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == bodies)
+        try harness.make(deletions[isSourceFirst ? 1 : 0])
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == [])
+    }
+
+    @Test("A copy can replace its own source", arguments: [0, 2, 17] as [UInt16])
+    func replacingSource(parts: UInt16) throws {
+        var harness = try harness(parts: parts)
+        let bodies = try harness.storedBodyIDs()
+        try harness.make(copy(harness.source(), to: "k"))
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == bodies)
+        try harness.make(Sample.delete("b", "k"))
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == [])
+    }
+
+    @Test("Parts keep a body beyond its source, however their upload ends", arguments: [0, 2, 20] as [UInt16])
+    func parts(completedCount: UInt16) throws {
+        var harness = try harness(parts: 0)
+        let (source, upload) = (try harness.source(), try harness.begin("copy"))
+        let numbers: [UInt16] = Array(1...21)
+        try harness.makeEach((numbers + [1]).map { part(source, upload, $0) } + [Sample.delete("b", "k")])
+        try harness.expectConsistent()
+        #expect(try harness.reader.objects(needing: [Self.body.id]).count == numbers.count)
+        if completedCount == 0 {
+            try harness.make(.abortMultipartUpload(upload))
+        } else {
+            try harness.make(Sample.complete(upload, Array(1...completedCount)))
+            try harness.tidy()
+            #expect(try harness.storedBodyIDs() == [Self.body.id])
+            try harness.make(Sample.delete("b", "copy"))
+        }
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == [])
+    }
+
+    @Test("Nothing is shared with another account, with an encrypted upload, or from a source that has changed")
+    func refusals() throws {
+        var harness = try harness(parts: 0)
+        let source = try harness.source()
+        try harness.make(Sample.createBucket("theirs", owner: Sample.stranger))
+        #expect(try harness.code(copy(source, to: "k", in: "theirs")) == .noSuchVersion)
+        #expect(try harness.reader.sharableBodies(of: source, part: nil, into: "theirs", store: nil) == [])
+        let (plain, encrypted) = (try harness.begin("p"), try harness.begin("e", Sample.encrypted))
+        #expect(try harness.code(part(source, encrypted, 1)) != nil)
+        try harness.make(Sample.put("b", "k", Sample.stored(2)))
+        #expect(try harness.code(copy(source, to: "copy")) == .noSuchVersion)
+        #expect(try harness.code(part(source, plain, 1)) == .noSuchVersion)
+        #expect(try harness.storedBodyIDs() == [Sample.bodyID(2)])
+    }
+
+    @Test("A quota counts a copy in full")
+    func quota() throws {
+        var harness = try harness(parts: 0)
+        let (source, upload) = (try harness.source(), try harness.begin("p"))
+        try harness.write(SetQuota(.bucket, "b", quota: Quota(byteCountMax: 12 << 20)))
+        try harness.make(copy(source, to: "first"))
+        #expect(try harness.code(copy(source, to: "second")) == .quotaExceeded)
+        #expect(try harness.code(part(source, upload, 1)) == .quotaExceeded)
+        try harness.expectConsistent()
+    }
+
+    @Test("A lost body is not shared, and is blamed on every object that has it")
+    func loss() throws {
+        var harness = try harness(parts: 0)
+        let upload = try harness.begin("p")
+        try harness.make(copy(harness.source(), to: "copy", in: "c"))
+        try harness.promote(lacking: [Self.body.id])
+        let source = try harness.source()
+        #expect(try harness.error(copy(source, to: "other")) == .lostBody)
+        #expect(try harness.error(part(source, upload, 1)) == .lostBody)
+        #expect(try harness.reader.objects(needing: [Self.body.id]).map(\.bucket) == ["b", "c"])
+    }
+
+    @Test("A body is shared only where the copy's own would go, and only if no job is moving it")
+    func places() throws {
+        var harness = try harness(parts: 0)
+        let (source, id) = (try harness.source(), OutsideID(high: 1, low: 1))
+        func bodies(into bucket: String, store: String? = nil) throws -> [StoredBody] {
+            try harness.reader.sharableBodies(of: source, part: nil, into: bucket, store: store)
+        }
+        try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
+        #expect(try bodies(into: "c") == [Self.body])
+        #expect(try bodies(into: "c", store: "far") == [])
+        try harness.make(.outside(.place(bucket: "c", .store("far"), move: false)))
+        #expect(try bodies(into: "c") == [])
+        try harness.makeEach([Sample.createBucket("d"), .outside(.place(bucket: "b", .store("far"), move: true))])
+        #expect(try bodies(into: "d") == [])
+    }
+}
