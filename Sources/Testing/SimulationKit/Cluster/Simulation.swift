@@ -63,6 +63,7 @@ package final class Simulation {
         sites,
         SimulatedUpgrades(self),
         MajorityTimeCheck(self),
+        SimulatedCopies(self),
     ].filter { $0.isEnabled }
 
     /// Microseconds between two ticks of a node whose clock is right.

@@ -118,6 +118,7 @@ struct ReferenceFeed {
         let keys: [ObjectKey] =
             switch change {
             case .putObject(let request): [request.key]
+            case .shareObject(let request): [request.key]
             case .deleteObject(let request): [request.key]
             case .renameObject(let request): [request.source, request.destination]
             case .completeMultipartUpload(let request): [request.upload.key]

@@ -36,6 +36,7 @@ struct ReferenceReplica {
     var replacementCount: Int { restored.count }
     private(set) var version = ClusterVersion.first
     private(set) var feed: ReferenceFeed
+    private var sharing = SharingOracle()
     private let tally: InvariantTally
 
     init(genesis: Genesis, from promoted: InMemoryStore.Checkpoint?, tally: InvariantTally) throws(InvariantViolation) {
@@ -73,6 +74,7 @@ struct ReferenceReplica {
         let report: ApplyReport
         let replacement: StateReplacement?
         let before = try ReferenceFeed.tags(of: ReferenceFeed.objects(in: entry), in: snapshot)
+        let sourceBodies = try SharingOracle.sourceBodies(of: entry, before: snapshot)
         do {
             replacement = try machine.replacement(at: entry)
             if let replacement {
@@ -103,6 +105,10 @@ struct ReferenceReplica {
             case .repeated, .sessionExpired, .beyondWindow: break
             }
         }
+        var shared: [BodyID]?
+        if case .change(.success)? = effects[entry.index]?.outcome { shared = sourceBodies }
+        let state = snapshot
+        try sharing.applied(entry, expected: shared, state, tally)
         return (report.effects, replacement)
     }
 
