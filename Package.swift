@@ -188,7 +188,8 @@ let package = Package(
         module(
             "Sources/Interfaces/S3API",
             [
-                "AccessPolicy", "Addresses", "Authorization", "Checksum", "Encryption", "Engines", "Fairness", "HTTP1Server",
+                "AccessPolicy", "Addresses", "Authorization", "BodyIdentity", "Checksum", "Encryption", "Engines", "Fairness",
+                "HTTP1Server",
                 "IAM", "MetadataState", "RequestLog", "SharedOperations", "Telemetry", "TextFormats", "Crypto", "Logging",
                 "Metrics",
                 "NIOCore", "NIOHTTP1",

@@ -139,7 +139,7 @@ def test_an_aborted_upload_leaves_nothing(cluster, bucket):
     wait_for_no_bodies(cluster.nodes)
 
 
-def test_a_copy_is_a_body_of_its_own(cluster, bucket):
+def test_copies_share_a_body_that_outlives_their_source(cluster, bucket):
     body = os.urandom(3 * MIB + 17)
     assert put(cluster.nodes[0], f"/{bucket}/source", body).status == 200
     for number, node in enumerate(cluster.nodes):
@@ -148,7 +148,10 @@ def test_a_copy_is_a_body_of_its_own(cluster, bucket):
     assert cluster.nodes[1].client().request("DELETE", f"/{bucket}/source").status == 204
     for number, node in itertools.product(range(3), cluster.nodes):
         assert get(node, f"/{bucket}/copy-{number}").body == body
-    wait_for_same_bodies(cluster.nodes, 3)
+    wait_for_same_bodies(cluster.nodes, 1)
+    for number in range(3):
+        assert cluster.nodes[0].client().request("DELETE", f"/{bucket}/copy-{number}").status == 204
+    wait_for_no_bodies(cluster.nodes)
 
 
 def test_what_is_overwritten_or_deleted_goes_from_all_disks(cluster, bucket):

@@ -14,6 +14,7 @@ import boto3
 import pytest
 import requests
 from support import backups, bodies
+from support.bodies import bodies, wait_for_same_bodies
 from support.clients import REGION, error_of, make_client, raw
 from support.cluster import Cluster
 from support.keyring import encryption_section
@@ -156,6 +157,23 @@ def test_new_metadata_keeps_the_encryption(s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Body=b"body", **WRITING["kms"])
     s3.copy_object(Bucket=bucket, Key="k", CopySource=f"{bucket}/k", MetadataDirective="REPLACE", ContentType="a/b")
     assert shown(s3.head_object(Bucket=bucket, Key="k")) == SHOWN["kms"]
+
+
+@pytest.mark.parametrize("kind", ["s3", "kms", "customer"])
+def test_only_new_metadata_keeps_an_encrypted_body(node, s3, bucket, kind):
+    def written(key, **options):
+        before = set(bodies(node))
+        s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/k", **COPYING[kind], **WRITING[kind], **options)
+        assert read(s3, bucket, key, kind) == DATA
+        wait_for_same_bodies([node])
+        return len(set(bodies(node)) - before)
+
+    checksum = s3.put_object(Bucket=bucket, Key="k", Body=DATA, **WRITING[kind])["ChecksumCRC32"]
+    wait_for_same_bodies([node])
+    assert written("k", MetadataDirective="REPLACE", ContentType="a/b") == 0
+    head = s3.head_object(Bucket=bucket, Key="k", ChecksumMode="ENABLED", **READING[kind])
+    assert (head["ContentType"], head["ChecksumCRC32"], shown(head)) == ("a/b", checksum, SHOWN[kind])
+    assert written("k") == written("other") == 1
 
 
 def test_a_stream_that_began_before_the_default_is_not_stored_as_plaintext(node, s3, bucket):

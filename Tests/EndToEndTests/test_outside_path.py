@@ -121,7 +121,7 @@ def test_uploaded_and_copied_parts_go_to_the_uploads_class(site, bucket):
     assert fetched_blocks(site.cold) == [40, 40, 40]
 
 
-def test_only_a_copy_or_a_change_of_store_writes_the_bytes_again(site, bucket):
+def test_only_a_change_of_store_writes_the_bytes_again(site, bucket):
     def copy(key, **options):
         places = written(site, lambda: site.s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/k", **options))
         assert read(site.reader, bucket, key) == SHORT

@@ -41,7 +41,7 @@ def test_an_object_of_copied_and_sent_parts(s3, bucket, upload):
     assert parts[1]["ETag"] == f'"{hashlib.md5(first[17 : 5 * MIB + 17]).hexdigest()}"'
     listed = s3.list_parts(Bucket=bucket, Key="k", UploadId=upload)["Parts"]
     assert [part["Size"] for part in listed] == [6 * MIB, 5 * MIB, 6 * MIB, 1]
-    # The bytes are the part's own.
+    # The parts outlive their source.
     s3.delete_object(Bucket=bucket, Key="first")
     complete(s3, bucket, "k", upload, parts)
     whole = s3.get_object(Bucket=bucket, Key="k")["Body"].read()

@@ -68,6 +68,23 @@ extension ObjectOperations {
         }
     }
 
+    /// The encryption of a new version that keeps the ciphertext of an old one. The data key is wrapped anew, because a rewrap
+    /// that is under way could miss the new version.
+    /// - Returns: nil if another kind, key or context is wanted.
+    package func sharedEncryption(
+        _ old: ObjectEncryption, as wanted: EncryptionRequest
+    ) async throws(S3Error) -> ObjectEncryption? {
+        guard old.kind == wanted.kind, old.context == wanted.context else { return nil }
+        if let customerKey = wanted.customerKey { return customerKey.unwrapping(old.key.ciphertext[...]) == nil ? nil : old }
+        var new: ObjectEncryption
+        do throws(KeyError) {
+            let dataKey = try await keyService().unwrap(old.key, for: .reading)
+            new = wanted.cipher(dataKey, try await keyService().wrap(dataKey, keyID: wanted.keyID)).encryption
+        } catch { throw S3Error(error) }
+        new.maskedChecksum = old.maskedChecksum
+        return new.key.provider == old.key.provider && new.key.name == old.key.name ? new : nil
+    }
+
     // MARK: Stored objects
 
     /// Checks that a customer's key comes exactly where one is needed, and is the right one.

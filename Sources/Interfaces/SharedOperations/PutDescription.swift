@@ -45,6 +45,15 @@ package final class PutDescription: Sendable {
         request(body, etag: EntityTag(md5: digests.md5), checksum: digests.objectChecksum, cipher: cipher)
     }
 
+    /// For a copy that shares its source's content. - Parameter encryption: from `ObjectOperations.sharedEncryption`.
+    package func request(sharing source: SharedSource, checksum: ObjectChecksum?, encryption: ObjectEncryption?) -> ShareObject
+    {
+        ShareObject(
+            source, bucket: bucket, key: key, checksum: encryption?.maskedChecksum == nil ? checksum : nil,
+            attributes: attributes, owner: owner, conditions: conditions,
+            protection: protection?.protection(encryption) ?? ObjectProtection(encryption: encryption))
+    }
+
     /// An inline body is encrypted here. A stored one has been written through the same cipher.
     package func request(_ body: VersionBody, etag: EntityTag, checksum: ObjectChecksum?, cipher: ObjectCipher?) -> PutObject {
         guard let cipher else {

@@ -57,6 +57,7 @@ extension PrometheusMetricsFactory {
         ("rustfs_metadata_commit_batch_size", "Writes in the last commit."),
         ("rustfs_metadata_write_queue_depth", "Writes waiting for the next commit."),
         ("rustfs_metadata_applied_index", "Index of the last operation visible to reads."),
+        ("rustfs_metadata_s3_copied_bytes_total", "Bytes of copies, by method: shared with the source, or written again."),
         ("rustfs_metadata_s3_requests_total", "Requests by operation, HTTP status and, where there is one, error code."),
         (
             "rustfs_metadata_s3_request_duration_seconds",

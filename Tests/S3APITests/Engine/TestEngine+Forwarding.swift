@@ -1,6 +1,7 @@
 import BodyIdentity
 import Engines
 import MetadataState
+import Synchronization
 
 /// The calls that no test interferes with.
 extension TestEngine {
@@ -29,6 +30,11 @@ extension TestEngine {
     }
     func runs(_ version: ClusterVersion) -> Bool { real.runs(version) }
     var isCutOff: Bool { real.isCutOff }
+
+    func sharableBodies(of source: SharedSource, part: UInt16?, for copy: NewBody) async throws(EngineError) -> [StoredBody] {
+        guard state.withLock({ $0.sharesBodies }) else { return [] }
+        return try await real.sharableBodies(of: source, part: part, for: copy)
+    }
 
     func probe(
         _ replacements: [Replacement], checkKey: @escaping KeyCheck

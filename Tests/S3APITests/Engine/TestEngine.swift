@@ -27,6 +27,8 @@ final class TestEngine: ObjectEngine {
         var beforeNamingBody: (@Sendable () async -> Void)?
         /// The same for a change of the access record with this key.
         var beforeChanging: (key: String, run: @Sendable () async -> Void)?
+        /// False: copies write their bytes again.
+        var sharesBodies = true
         var waitCount = 0
         var updatesInPlace = 0
     }
@@ -74,7 +76,8 @@ final class TestEngine: ObjectEngine {
         if let failure = state.withLock({ $0.failure }) { return completion(.failure(failure)) }
         if case .change(.updateMetadata) = payload { state.withLock { $0.updatesInPlace += 1 } }
         clock.milliseconds.add(1000, ordering: .relaxed)
-        var interfere = payload.namesBody ? state.withLock({ $0.beforeNamingBody }) : nil
+        let namesBody = payload.namesBody || payload.changes.contains { [.shareObject, .sharePart].contains($0.opType) }
+        var interfere = namesBody ? state.withLock({ $0.beforeNamingBody }) : nil
         if case .change(.changeAccess(let request)) = payload, let hook = state.withLock({ $0.beforeChanging }),
             request.changes.contains(where: { $0.key == hook.key })
         {

@@ -31,12 +31,13 @@ struct CopyObjectTests {
         #expect(reply.element("LastModified") != nil)
         #expect(copy.headers.first(name: "x-amz-meta-a") == "1" && copy.headers.first(name: "content-type") == "text/plain")
         #expect(!copy.headers.contains(name: "x-amz-storage-class"))
-        try await service.engine.expectBodies(byteCount > 131_072 ? 2 : 0)
+        try await service.engine.expectBodies(byteCount > 131_072 ? 1 : 0)
     }
 
     @Test("A copy whose client has gone ends, and leaves nothing")
     func abandoned() async throws {
         let service = try await service(2_000_000)
+        service.engine.state.withLock { $0.sharesBodies = false }
         let copy = Task {
             while !Task.isCancelled { await Task.yield() }
             return try await service.refusal(.PUT, "/bucket/copy", ["x-amz-copy-source": "/bucket/source"])
@@ -45,6 +46,41 @@ struct CopyObjectTests {
         #expect(try await copy.value?.code == "IncompleteBody")
         try await service.engine.expectBodies(1)
         #expect(try await service.refusal(.GET, "/bucket/copy")?.code == "NoSuchKey")
+    }
+
+    @Test("A copy outlives its source, and the body goes with the last of them")
+    func outliving() async throws {
+        let service = try await service(3_000_000)
+        let bytes = try await service.send(.GET, "/bucket/source").body
+        try await service.send(.PUT, "/bucket/copy", ["x-amz-copy-source": "/bucket/source"])
+        try await service.send(.DELETE, "/bucket/source")
+        #expect(try await service.send(.GET, "/bucket/copy").body == bytes)
+        try await service.send(.DELETE, "/bucket/copy")
+        try await service.engine.expectBodies(0)
+    }
+
+    @Test("If the source is replaced just before the commit, the copy gets the bytes that were opened")
+    func replacedSource() async throws {
+        let service = try await service(200_000)
+        let bytes = try await service.send(.GET, "/bucket/source").body
+        let replace: @Sendable () async -> Void = {
+            service.engine.state.withLock { $0.beforeNamingBody = nil }
+            let status = try? await service.send(.PUT, "/bucket/source", body: "new").status
+            #expect(status == 200)
+        }
+        service.engine.state.withLock { $0.beforeNamingBody = replace }
+        try await service.send(.PUT, "/bucket/copy", ["x-amz-copy-source": "/bucket/source"])
+        #expect(try await service.send(.GET, "/bucket/copy").body == bytes)
+        try await service.engine.expectBodies(1)
+    }
+
+    @Test("A large source whose end is damaged fails the copy")
+    func damagedSource() async throws {
+        let service = try await service(3_000_000)
+        try service.engine.damageBody(at: 2_999_999)
+        let error = try await service.refusal(.PUT, "/bucket/copy", ["x-amz-copy-source": "/bucket/source"])
+        #expect(error?.code == "InternalError")
+        #expect(try await service.refusal(.HEAD, "/bucket/copy")?.code == "NoSuchKey")
     }
 
     @Test("REPLACE takes the request's metadata")

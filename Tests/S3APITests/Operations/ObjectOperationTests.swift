@@ -190,7 +190,7 @@ struct ObjectOperationTests {
             bucket: BucketReference(name: "bucket", requiredOwner: nil), key: ObjectKey(validated: Array("key".utf8)),
             owner: OperationsHarness.alice.owner)
         try await put(1)
-        service.engine.state.withLock { $0.vanishing = [nil, nil] }
+        service.engine.state.withLock { ($0.vanishing, $0.sharesBodies) = ([nil, nil], false) }
         #expect(try await service.send(isCopied ? .PUT : .GET, target, headers).status == 200)
         service.engine.state.withLock { $0.vanishing = [nil, nil, nil] }
         let lost = try await service.refusal(isCopied ? .PUT : .GET, target, headers)

@@ -46,8 +46,8 @@ struct UploadPartCopyTests {
         let listing = try await service.send(.GET, target)
         #expect(listing.element("Size") == "\(range.count)" && listing.element("ETag") == reply.element("ETag"))
         #expect(listing.element("LastModified") == reply.element("LastModified"))
-        // The source, and the part if it is large, too.
-        let expected = [byteCount, range.count].count { $0 > VersionBody.inlineByteCountMax }
+        // The source, and the part if it is large and not all of the source.
+        let expected = Set([byteCount, range.count]).count { $0 > VersionBody.inlineByteCountMax }
         try await service.engine.expectBodies(expected)
         let completion =
             "<CompleteMultipartUpload><Part><PartNumber>2</PartNumber><ETag>\(reply.element("ETag") ?? "")</ETag></Part>"

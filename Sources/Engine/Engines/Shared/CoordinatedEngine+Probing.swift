@@ -1,4 +1,4 @@
-import BodyIdentity
+package import BodyIdentity
 import KeyValueStore
 package import MetadataState
 import ObjectDataStore
@@ -26,6 +26,8 @@ private enum Probe: Sendable {
 
     /// Objects up to this size are read in full.
     static let wholeByteCountMax: UInt64 = 16 << 20
+    /// The same for the source of a copy. Reading more would cost several times what the copy itself does.
+    static let copiedByteCountMax: UInt64 = 2 << 20
     /// Of all those that one request renames.
     static let requestByteCountMax: UInt64 = 128 << 20
     /// Covers every segment of 8 GiB, in a few seconds even with a distant store.
@@ -36,7 +38,8 @@ private enum Probe: Sendable {
 
     /// Each with the place of its replacement. Content that is not read in full is read where a read has failed before, and at the
     /// end of each segment, which shows its length too. Beyond `blockCountMax`, the segments are sampled evenly.
-    static func all(for replacements: [Replacement], _ needs: [Replacement.Needs], _ reader: any StoredBodyReader) -> [(
+    /// - Parameter replacements: nil for the source of a copy.
+    static func all(for replacements: [Replacement]?, _ needs: [Replacement.Needs], _ reader: any StoredBodyReader) -> [(
         place: Int, probe: Probe
     )] {
         let total = needs.flatMap(\.bodies).reduce(0) { $0 + OutsideSegments(length: $1.length).count }
@@ -47,9 +50,10 @@ private enum Probe: Sendable {
             if let key = need.key { probes.append((place, .key(key))) }
             let size = need.bodies.reduce(0) { $0 + $1.length }
             let isWhole =
-                switch replacements[place].source {
-                case .successor: size <= wholeByteCountMax
-                case .object, .upload: size <= min(wholeByteCountMax, budget)
+                switch replacements?[place].source {
+                case nil: size <= copiedByteCountMax
+                case .successor?: size <= wholeByteCountMax
+                case .object?, .upload?: size <= min(wholeByteCountMax, budget)
                 }
             if isWhole {
                 budget -= min(budget, size)
@@ -81,9 +85,28 @@ extension CoordinatedEngine {
         if replacements.isEmpty { return [:] }
         let needs = try await pinnedNeeds(of: replacements)
         defer { bodies.lifetimes.unpin(needs.flatMap(\.bodies).map(\.id)) }
+        let failures = await failures(of: Probe.all(for: replacements, needs, makeBodyReader(for: .backup)), checkKey)
+        return Dictionary(failures.map { (replacements[$0.key], $0.value) }) { first, _ in first }
+    }
+
+    package func sharableBodies(
+        of source: SharedSource, part: UInt16?, for copy: NewBody
+    ) async throws(EngineError) -> [StoredBody] {
+        guard runs(.sharedCopies) else { return [] }
+        let store = copy.storageClass.flatMap(outside.storeName(ofClass:))
+        let found = try await read(.eventual) { reader throws(MetadataReadError) -> [StoredBody] in
+            try reader.metadata.sharableBodies(of: source, part: part, into: copy.bucket, store: store)
+        }
+        let probes = Probe.all(for: nil, [Replacement.Needs(bodies: found)], makeBodyReader(for: .backup))
+        // Copying the bytes reports what is wrong with them.
+        return await failures(of: probes, { _ in nil }).isEmpty ? found : []
+    }
+
+    /// By the places of the probes.
+    private func failures(of probes: [(place: Int, probe: Probe)], _ checkKey: @escaping KeyCheck) async -> [Int: Unreadable] {
         let deadline = ContinuousClock.now + Probe.patience
         return await withTaskGroup(of: (Int, Unreadable?).self) { group in
-            var waiting = Probe.all(for: replacements, needs, makeBodyReader(for: .backup))[...]
+            var waiting = probes[...]
             var failures: [Int: Unreadable] = [:]
             var runningCount = 0
             while true {
@@ -99,7 +122,7 @@ extension CoordinatedEngine {
                 if case .body(let error) = failure, error.code == .corruption { continue }
                 if ContinuousClock.now > deadline { while let next = waiting.popFirst() { failures[next.place] = failure } }
             }
-            return Dictionary(failures.map { (replacements[$0.key], $0.value) }) { first, _ in first }
+            return failures
         }
     }
 

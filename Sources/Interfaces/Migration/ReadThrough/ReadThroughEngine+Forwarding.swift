@@ -73,6 +73,11 @@ extension ReadThroughEngine {
         return try await base.probe(replacements, checkKey: checkKey)
     }
 
+    /// An object that is still at the source has no revision, so `base` finds nothing to share.
+    package func sharableBodies(
+        of source: SharedSource, part: UInt16?, for copy: NewBody
+    ) async throws(EngineError) -> [StoredBody] { try await base.sharableBodies(of: source, part: part, for: copy) }
+
     package func mustWait(toRead options: ReadOptions) throws(EngineError) -> Bool { try base.mustWait(toRead: options) }
 
     package func awaitRead(_ options: ReadOptions, completion: @escaping @Sendable (Result<ReadOptions, EngineError>) -> Void) {

@@ -231,7 +231,7 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
                 switch payload {
                 case .change(.createBucket(let request)): try await refuseCreating(request.name)
                 // The bucket was checked when the upload began.
-                case .change(.putPart), .change(.abortMultipartUpload): break
+                case .change(.putPart), .change(.sharePart), .change(.abortMultipartUpload): break
                 case .change(let change): try await prepare([change])
                 case .batchOps(let changes): try await prepare(changes)
                 case .transaction(let changes): try await prepare(changes, isAtomic: true)
@@ -272,7 +272,8 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
             guard try await open(reference) != nil else { return }
             if try await base.bucketUsage(reference, read: .eventual).versionCount == 0 { return }
             return try await refuse("Changing the versioning state", in: reference)
-        case .createMultipartUpload, .putPart, .abortMultipartUpload, .setBucketTagging, .setBucketDocument, .setBucketLock,
+        case .createMultipartUpload, .putPart, .sharePart, .abortMultipartUpload, .setBucketTagging, .setBucketDocument,
+            .setBucketLock,
             .rewrapKey, .acknowledgeReleased:
             return
         case .expireObjects: return try await refuse("Expiring objects", in: reference)
@@ -286,6 +287,7 @@ package final class ReadThroughEngine<Base: CoordinatedEngine>: ObjectEngine {
         if bucket.info.versioning == .unversioned {
             switch change {
             case .putObject(let put) where put.conditions.isEmpty: return try await bucket.admit(put.key)
+            case .shareObject(let copy) where copy.conditions.isEmpty: return try await bucket.admit(copy.key)
             case .completeMultipartUpload(let end) where end.conditions.isEmpty: return try await bucket.admit(end.upload.key)
             case .deleteObject(let delete) where !isAtomic && delete.conditions.isEmpty && delete.versionID == nil:
                 return try await bucket.forget(delete.key, by: reference)

@@ -45,11 +45,17 @@ extension S3Operations {
     /// For the response to a request that has made a version.
     func describe(
         _ result: PutObjectResult, of put: PutObject, _ request: borrowing S3Request, in headers: inout HTTPResponseHeaders
+    ) { describe(result, protection: put.protection, tags: put.attributes.tags, request, in: &headers) }
+
+    @inline(__always)
+    func describe(
+        _ result: PutObjectResult, protection: ObjectProtection?, tags: @autoclosure () -> [ResourceTag],
+        _ request: borrowing S3Request, in headers: inout HTTPResponseHeaders
     ) {
-        if let protection = put.protection { headers.add(protection.encryption, answering: request.headers, withContext: true) }
+        if let protection { headers.add(protection.encryption, answering: request.headers, withContext: true) }
         guard request.facts.right?.documents != nil else { return }
         let modified = result.isEventual ? request.facts.nowMilliseconds : result.lastModifiedMilliseconds
-        addExpiration(size: result.size, tags: put.attributes.tags, modified: modified, request.facts, to: &headers)
+        addExpiration(size: result.size, tags: tags(), modified: modified, request.facts, to: &headers)
     }
 
     /// For the response to a GetObject or a HeadObject. As on AWS, a lock is shown only to callers who may ask for it.

@@ -33,7 +33,7 @@ extension S3Operations {
         let isSameKey = source.bucket == request.bucket && source.key == key.bytes
         let isItself = isSameKey && source.versionID == nil
         var protection = isSameKey ? Self.keepingEncryption(of: info, asked) : asked
-        // With encryption on either side the bytes are written anew, so the copy does change something.
+        // With encryption on either side, a copy that changes nothing else gives the object a new data key.
         if isItself, protection == nil, !info.isEncrypted {
             guard options.changes(info) else { throw Self.illegalSelfCopy }
             let update = UpdateObjectMetadata(
@@ -52,33 +52,36 @@ extension S3Operations {
         }
         // Encrypting or moving an object in place must not bring its old bytes back over a newer write.
         let isGuarded = isItself && conditions.isEmpty && (protection != nil || info.isEncrypted || changesStore(info, options))
-        var cipher = try await objects.newCipher(protection?.encryption)
-        let content = try await copyContent(of: info, reader, options, cipher: cipher, request)
-        let written: (change: PutObject, reply: PutObjectResult)
+        let changesMetadata = isItself && attributes != info.attributes
+
+        func description(_ request: S3Request, _ isRepeated: Bool) async throws(S3Error) -> PutDescription {
+            if isRepeated {
+                if copiesTags { try await checkTagsMayBeCopied(from: source, info, by: request) }
+                attributes.accessControlList = try accessControlList(of: request)
+                protection = try self.protection(of: request)
+                if isSameKey { protection = Self.keepingEncryption(of: info, protection) }
+            }
+            var facts = request.facts
+            if isGuarded { facts.ifMatch = [info.etag.quoted] }
+            return try PutDescription(facts, protection: protection) { attributes }
+        }
+
+        let copied: Copied
         do throws(S3Error) {
-            written = try await writeCopy(content.body, of: info, readBy: reading, request) {
-                request, isRepeated async throws(S3Error) -> PutObject in
-                if isRepeated {
-                    if copiesTags { try await checkTagsMayBeCopied(from: source, info, by: request) }
-                    attributes.accessControlList = try accessControlList(of: request)
-                    protection = try self.protection(of: request)
-                    if isSameKey { protection = Self.keepingEncryption(of: info, protection) }
-                    if case .inline = content.body { cipher = try await objects.newCipher(protection?.encryption) }
-                    // The bucket has begun to encrypt while the body was being stored.
-                    if cipher == nil, protection?.encryption != nil { throw S3Error.accessChanged }
-                }
-                var facts = request.facts
-                if isGuarded { facts.ifMatch = [info.etag.quoted] }
-                let description = try PutDescription(facts, protection: protection) { attributes }
-                return description.request(content.body, etag: content.etag, checksum: content.checksum, cipher: cipher)
+            let encryption = protection?.encryption
+            if options.mayShare(info, isItself: isItself, changesMetadata: changesMetadata, as: encryption?.kind),
+                let shared = try await share(info, reader, readBy: reading, options, request, description)
+            {
+                copied = shared
+            } else {
+                copied = try await rewrite(
+                    info, reader, readBy: reading, options, as: protection?.encryption, request, description)
             }
         } catch {
             throw isGuarded && error.code == "PreconditionFailed" ? S3Error.operationAborted : error
         }
-        var result = written.reply
-        result.checksum = content.checksum
-        var response = Self.answer(result, source: info)
-        describe(result, of: written.change, request, in: &response.headers)
+        var response = Self.answer(copied.result, source: info)
+        describe(copied.result, protection: copied.protection, tags: attributes.tags, request, in: &response.headers)
         return response
     }
 
@@ -140,17 +143,59 @@ extension S3Operations {
 
     // MARK: The bytes
 
-    private func copyContent(
-        of info: ObjectInfo, _ reader: Plaintext, _ options: CopyOptions, cipher: ObjectCipher?,
-        _ request: S3Request
-    ) async throws(S3Error) -> (body: VersionBody, etag: EntityTag, checksum: ObjectChecksum?) {
+    private typealias Copied = (result: PutObjectResult, protection: ObjectProtection?)
+
+    /// Nil: the bytes have to be copied after all.
+    private func share(
+        _ info: ObjectInfo, _ reader: Plaintext, readBy reading: ClientRequest, _ options: CopyOptions, _ request: S3Request,
+        _ describing: (S3Request, _ isRepeated: Bool) async throws(S3Error) -> PutDescription
+    ) async throws(S3Error) -> Copied? {
+        guard let found = try await sharable(info, readBy: reading, storageClass: options.storageClass, request) else {
+            return nil
+        }
+        let missing = ContentHasher(md5: false, checksum: options.missingAlgorithm(of: info))
+        let hasher = try await hash(0..<info.size, from: reader, missing, request)
+        let checksum = options.carriedChecksum(of: info) ?? hasher.objectChecksum
+        let written = try await writeShared(of: info, readBy: reading, request) {
+            request, isRepeated async throws(S3Error) -> ShareObject in
+            let description = try await describing(request, isRepeated)
+            var encryption: ObjectEncryption?
+            if let old = info.protection?.encryption, let wanted = description.protection?.encryption {
+                encryption = try await objects.sharedEncryption(old, as: wanted)
+            }
+            if encryption == nil, info.isEncrypted || description.protection?.encryption != nil { throw S3Error.notSharable }
+            return description.request(sharing: found.source, checksum: checksum, encryption: encryption)
+        }
+        guard var written else { return nil }
+        CopyMethod.shared.count(info.size)
+        written.reply.checksum = checksum
+        return (written.reply, written.change.protection)
+    }
+
+    private func rewrite(
+        _ info: ObjectInfo, _ reader: Plaintext, readBy reading: ClientRequest, _ options: CopyOptions,
+        as encryption: EncryptionRequest?, _ request: S3Request,
+        _ describing: (S3Request, _ isRepeated: Bool) async throws(S3Error) -> PutDescription
+    ) async throws(S3Error) -> Copied {
+        var cipher = try await objects.newCipher(encryption)
         // A tag that is an MD5 of all bytes is the copy's too; the reads are verified by the store's own checksums.
-        let carried = options.carriedChecksum(of: info)
-        let wanted = ContentHasher(
-            md5: !info.hasPlainETag, checksum: carried == nil ? options.computedAlgorithm(of: info) ?? .crc64nvme : nil)
+        let wanted = ContentHasher(md5: !info.hasPlainETag, checksum: options.missingAlgorithm(of: info))
         let (body, hasher) = try await copyBytes(
             0..<info.size, from: reader, wanted, request, cipher: cipher, storageClass: options.storageClass)
-        return (body, hasher.etag ?? info.etag, carried ?? hasher.objectChecksum)
+        let checksum = options.carriedChecksum(of: info) ?? hasher.objectChecksum
+        var written = try await writeCopy(body, of: info, readBy: reading, request) {
+            request, isRepeated async throws(S3Error) -> PutObject in
+            let description = try await describing(request, isRepeated)
+            if isRepeated {
+                if case .inline = body { cipher = try await objects.newCipher(description.protection?.encryption) }
+                // The bucket has begun to encrypt while the body was being stored.
+                if cipher == nil, description.protection?.encryption != nil { throw S3Error.accessChanged }
+            }
+            return description.request(body, etag: hasher.etag ?? info.etag, checksum: checksum, cipher: cipher)
+        }
+        CopyMethod.written.count(info.size)
+        written.reply.checksum = checksum
+        return (written.reply, written.change.protection)
     }
 
     // MARK: The answer

@@ -58,6 +58,22 @@ struct CopyOptions: Sendable {
         return checksum
     }
 
+    /// As `computedAlgorithm`, with the default for a source that has no checksum.
+    func missingAlgorithm(of source: ObjectInfo) -> ChecksumAlgorithm? {
+        carriedChecksum(of: source) == nil ? computedAlgorithm(of: source) ?? .crc64nvme : nil
+    }
+
+    /// Whether clients get what they expect of a copy if it keeps the source's entity tag, parts and data key.
+    /// - Parameter changesMetadata: it is a copy onto itself with other attributes.
+    func mayShare(_ source: ObjectInfo, isItself: Bool, changesMetadata: Bool, as encryption: EncryptionKind?) -> Bool {
+        guard source.protection?.encryption?.kind == encryption else { return false }
+        // As on AWS, a copy is in one piece, with the MD5 as its tag. Only an object that is edited keeps its parts.
+        if !source.parts.isEmpty, !isItself || computedAlgorithm(of: source) != nil { return false }
+        guard let encryption else { return true }
+        // Copying is how an object gets a new data key. And a data key masks only one checksum.
+        return changesMetadata && (encryption == .managed || missingAlgorithm(of: source) == nil)
+    }
+
     /// The algorithm that must be computed over the bytes; `nil`: neither request nor source has one, or the checksum is carried.
     func computedAlgorithm(of source: ObjectInfo) -> ChecksumAlgorithm? {
         carriedChecksum(of: source) == nil ? checksumAlgorithm ?? source.checksum?.algorithm : nil

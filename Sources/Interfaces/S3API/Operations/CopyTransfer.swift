@@ -156,9 +156,9 @@ extension S3Operations {
         }
     }
 
-    /// While one piece is hashed and written, the next is read.
-    private func transfer(
-        _ range: Range<UInt64>, from reader: Plaintext, to writer: any ObjectBodyWriter, _ initial: ContentHasher,
+    /// While one piece is hashed and written, the next is read. Without a writer, the bytes are only hashed.
+    func transfer(
+        _ range: Range<UInt64>, from reader: Plaintext, to writer: (any ObjectBodyWriter)?, _ initial: ContentHasher,
         _ request: S3Request
     ) async throws(S3Error) -> ContentHasher {
         let read = { @Sendable [objects] (offset: UInt64) async throws(S3Error) -> ByteBuffer in
@@ -175,7 +175,14 @@ extension S3Operations {
             let piece = current
             let position = offset + UInt64(piece.readableBytes)
             async let following = read(position)
-            hasher = try await objects.append(piece, to: writer, hasher, request.facts, on: request.eventLoop)
+            if let writer {
+                hasher = try await objects.append(piece, to: writer, hasher, request.facts, on: request.eventLoop)
+            } else {
+                hasher = try await objects.inTurn(of: request.identity, bucket: request.bucket) {
+                    [hasher] () async throws(S3Error) -> ContentHasher in
+                    try await objects.hashing(piece, with: hasher, on: request.eventLoop)
+                }
+            }
             offset = position
             do { current = try await following } catch { throw (error as? S3Error) ?? .internalError(because: "\(error)") }
         }

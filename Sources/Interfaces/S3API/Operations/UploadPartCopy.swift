@@ -30,19 +30,48 @@ extension S3Operations {
         }
         let isDefault = started.getsDefaultChecksum
         let digests = PartDigests(of: info, range, algorithm: isDefault ? .crc64nvme : started.checksumAlgorithm)
-        let (body, hasher) = try await copyBytes(
-            range, from: reader, digests.hasher, request, cipher: cipher, storageClass: started.storageClass, part: number)
-        let md5 = hasher.etag ?? info.etag
-        let checksum = digests.carriedChecksum ?? hasher.objectChecksum
-        let sealed = body.sealingInline(with: cipher, part: number)
-        let (part, _) = try await writeCopy(body, of: info, readBy: reading, request) {
-            request, isRepeated async throws(S3Error) -> PutPart in
+
+        func put(
+            _ body: VersionBody, _ hasher: ContentHasher, _ request: S3Request, _ isRepeated: Bool
+        ) async throws(S3Error) -> PutPart {
             let upload = try request.facts.uploadReference()
             if isRepeated { _ = try await objects.startedUpload(upload, request.facts) }
+            let md5 = hasher.etag ?? digests.carriedETag ?? info.etag
+            let checksum = digests.carriedChecksum ?? hasher.objectChecksum
             return PutPart(
-                upload: upload, number: number, body: sealed, etag: cipher?.etag(for: md5) ?? md5,
+                upload: upload, number: number, body: body, etag: cipher?.etag(for: md5) ?? md5,
                 checksum: isDefault ? nil : checksum, crc64: isDefault ? checksum?.crc : nil)
         }
+
+        var shared: PutPart?
+        // An encrypted upload has a data key of its own.
+        if cipher == nil, !info.isEncrypted, let piece = digests.piece, !piece.etag.isLong,
+            let found = try await sharable(
+                info, part: piece.number, readBy: reading, storageClass: started.storageClass, request)
+        {
+            let hasher = try await hash(range, from: reader, digests.hasher, request)
+            let body = found.bodies[0]
+            let written = try await writeShared(of: info, readBy: reading, request) {
+                request, isRepeated async throws(S3Error) -> SharePart in
+                let part = try await put(.stored(body, holders: []), hasher, request, isRepeated)
+                return SharePart(
+                    found.source, upload: part.upload, number: number, body: body, etag: part.etag, checksum: part.checksum,
+                    crc64: part.crc64)
+            }
+            shared = written?.change.part
+        }
+        let part: PutPart
+        if let shared {
+            part = shared
+        } else {
+            let (body, hasher) = try await copyBytes(
+                range, from: reader, digests.hasher, request, cipher: cipher, storageClass: started.storageClass, part: number)
+            let sealed = body.sealingInline(with: cipher, part: number)
+            (part, _) = try await writeCopy(body, of: info, readBy: reading, request) {
+                request, isRepeated async throws(S3Error) -> PutPart in try await put(sealed, hasher, request, isRepeated)
+            }
+        }
+        (shared == nil ? CopyMethod.written : .shared).count(byteCount)
         var response = Self.answer(part, of: started, modifiedMilliseconds: await lastModified(of: part, request), source: info)
         response.headers.add(cipher?.encryption, answering: request.headers)
         return response
@@ -80,20 +109,44 @@ extension S3Operations {
 
 /// What has to be computed about a copied part, and what its source tells.
 private struct PartDigests {
-    /// The source's checksum, where the part is all of the source and the algorithm is the upload's.
+    /// A source in one piece, or one of its parts.
+    struct Piece {
+        /// Nil: the source has no parts.
+        let number: UInt16?
+        let etag: EntityTag
+        let checksums: [ObjectChecksum?]
+    }
+
+    /// What the range covers exactly. The AWS CLI and Hadoop copy in the same part size in which they upload.
+    let piece: Piece?
+    /// The piece's tag, where that is the MD5 of its bytes.
+    let carriedETag: EntityTag?
+    /// A checksum of exactly these bytes, in the upload's algorithm.
     let carriedChecksum: ObjectChecksum?
     let hasher: ContentHasher
 
     init(of source: ObjectInfo, _ range: Range<UInt64>, algorithm: ChecksumAlgorithm?) {
-        let isWhole = range == 0..<source.size
-        if isWhole, let checksum = source.checksum, checksum.kind == .fullObject, checksum.algorithm == algorithm {
-            carriedChecksum = checksum
-        } else {
-            carriedChecksum = nil
+        let piece = Self.piece(of: source, at: range)
+        let isMD5 = (source.protection?.encryption?.kind ?? .managed) == .managed && piece?.etag.partCount == 0
+        let known: [ObjectChecksum?] = (range == 0..<source.size ? [source.checksum] : []) + (piece?.checksums ?? [])
+        self.piece = piece
+        carriedETag = isMD5 ? piece?.etag : nil
+        carriedChecksum = known.compactMap { $0 }.first { $0.kind == .fullObject && $0.algorithm == algorithm }
+        hasher = ContentHasher(md5: !isMD5, checksum: carriedChecksum == nil ? algorithm : nil)
+    }
+
+    private static func piece(of source: ObjectInfo, at range: Range<UInt64>) -> Piece? {
+        if source.parts.isEmpty { return range == 0..<source.size ? Piece(number: nil, etag: source.etag, checksums: []) : nil }
+        var start: UInt64 = 0
+        for part in source.parts where start <= range.lowerBound {
+            if range == start..<start + part.size {
+                return Piece(
+                    number: part.number, etag: part.etag,
+                    checksums: [part.checksum, part.crc64.map(ObjectChecksum.init(crc64:))])
+            }
+            start += part.size
         }
-        // A tag that is an MD5 of all bytes is the part's too.
-        hasher = ContentHasher(
-            md5: !isWhole || !source.hasPlainETag, checksum: carriedChecksum == nil ? algorithm : nil)
+        return nil
     }
 }
 
