@@ -287,7 +287,7 @@ let package = Package(
                 "BodyCore", "BodyIdentity", "BodyReplication", "Engines", "FileAccess", "FileAccessTestKit", "MetadataState",
                 "ObjectDataStore", "PeerTransport", "Raft", "ReplicaCore", "Logging", "NIOCore", "NIOPosix",
             ]),
-        tests("Tests/ChecksumTests", ["Checksum"]),
+        tests("Tests/ChecksumTests", ["Checksum", "RandomTestKit", "Crypto"]),
         tests("Tests/ConnectionFailuresTests", ["ConnectionFailures", "NIOCore"]),
         tests("Tests/DoctorTests", ["AdminDocuments", "Doctor"]),
         tests("Tests/EncryptionTests", ["BodyIdentity", "Encryption", "Engines", "MetadataState", "Crypto", "NIOCore"]),

@@ -54,6 +54,7 @@ static inline uint64_t load_little_endian_64(const uint8_t *bytes) {
 typedef struct {
     int crc32c;          // an instruction for CRC-32C
     int multiplication;  // a carry-less multiplication of 64 by 64 bits
+    int sha256;          // the SHA instructions of x86-64
 } processor_features;
 
 extern processor_features cchecksum_processor;

@@ -6,7 +6,7 @@
 #include <sys/auxv.h>
 #endif
 
-processor_features cchecksum_processor = {0, 0};
+processor_features cchecksum_processor = {0, 0, 0};
 
 // Priority 101 is the first of those open to programs: the tables of the other files are built at the default priority, later.
 __attribute__((constructor(101))) static void detect(void) {
@@ -16,6 +16,8 @@ __attribute__((constructor(101))) static void detect(void) {
     const unsigned pclmulqdq = 1u << 1, sse41 = 1u << 19, sse42 = 1u << 20;
     cchecksum_processor.crc32c = (ecx & sse42) != 0;
     cchecksum_processor.multiplication = (ecx & pclmulqdq) != 0 && (ecx & sse41) != 0;
+    const unsigned sha = 1u << 29;
+    cchecksum_processor.sha256 = (ecx & sse41) != 0 && __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) && (ebx & sha) != 0;
 #elif defined(__aarch64__) && defined(__linux__)
     const unsigned long pmull = 1ul << 4, crc32 = 1ul << 7;
     unsigned long capabilities = getauxval(AT_HWCAP);

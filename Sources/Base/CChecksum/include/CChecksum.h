@@ -25,6 +25,30 @@ uint64_t cchecksum_crc64nvme(uint64_t crc, const void *bytes, size_t count);
 uint64_t cchecksum_crc64nvme_portable(uint64_t crc, const void *bytes, size_t count);
 uint64_t cchecksum_crc64nvme_combine(uint64_t first, uint64_t second, uint64_t second_byte_count);
 
+// MD5 (RFC 1321), which can compute a SHA-256 of the same bytes in the same loop.
+typedef struct {
+    uint32_t words[8];
+    uint64_t byte_count;
+    // The last `byte_count % 64` bytes, which are not yet a whole block.
+    uint8_t pending[64];
+} cchecksum_block_hash;
+
+typedef struct {
+    cchecksum_block_hash md5, sha256;
+    int has_sha256;
+} cchecksum_md5_state;
+
+void cchecksum_md5_start(cchecksum_md5_state *state);
+// Starts a SHA-256 of the bytes from here on. Returns 0, and starts none, on a processor without the instructions.
+int cchecksum_md5_start_sha256(cchecksum_md5_state *state);
+void cchecksum_md5_update(cchecksum_md5_state *state, const void *bytes, size_t count);
+// Gives each of two different states `count` bytes of its own.
+void cchecksum_md5_update_two(
+    cchecksum_md5_state *first, const void *first_bytes, cchecksum_md5_state *second, const void *second_bytes, size_t count);
+// They write 16 and 32 bytes, and leave the state as it was.
+void cchecksum_md5_finish(const cchecksum_md5_state *state, uint8_t *digest);
+void cchecksum_md5_finish_sha256(const cchecksum_md5_state *state, uint8_t *digest);
+
 // SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, "SipHash: a fast short-input PRF").
 typedef struct {
     uint64_t v0, v1, v2, v3;

@@ -1,3 +1,4 @@
+import Checksum
 import Crypto
 import Engines
 import MetadataState
@@ -87,7 +88,7 @@ struct Upload: Sendable {
 
     private let engine: any EngineCore.Engine
     private let bucket: String
-    private var hash = Insecure.MD5()
+    private var hash = MD5()
     private var small = ByteBuffer()
     private var writer: (any ObjectBodyWriter)?
 
@@ -100,7 +101,7 @@ struct Upload: Sendable {
         while !rest.isEmpty {
             let step = rest.prefix(Self.stepByteCount)
             rest = rest.dropFirst(step.count)
-            hash.update(data: step)
+            unsafe step.withUnsafeBytes { unsafe hash.update($0) }
             try await write(ByteBuffer(bytes: step))
         }
     }
@@ -123,7 +124,7 @@ struct Upload: Sendable {
 
     /// From now on a write has to name the bytes; the engine discards them if that fails.
     mutating func finish() async throws(MetadataError) -> StoredContent {
-        let etag = EntityTag(md5: Array(hash.finalize()))
+        let etag = EntityTag(md5: hash.digest)
         guard let writer else { return StoredContent(.inline(small), etag) }
         let receipt = try await answering { () async throws(EngineError) in try await writer.finish() }
         self.writer = nil
