@@ -173,6 +173,7 @@ final class HTTPStreamedBody {
         reader.resume(returning: .failure(error))
     }
 
+    /// Joins only short pieces. Copying a longer one would cost more than handing it on by itself.
     private func takeChunk(byteCountMax: Int) -> ByteBuffer? {
         guard var chunk = chunks.popFirst() else { return nil }
         if let next = chunks.first, chunk.readableBytes + next.readableBytes <= byteCountMax {

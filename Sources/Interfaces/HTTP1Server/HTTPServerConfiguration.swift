@@ -29,8 +29,8 @@ package struct HTTPServerLimits: Sendable {
     package var collectedBodyByteCountMax = 256 << 10
     /// Unread bytes of a streamed body that a connection holds before it stops reading from its socket.
     package var streamedBodyBufferByteCountMax = 512 << 10
-    /// A pull of a streamed body gets up to this many bytes joined into one buffer.
-    package var streamedBodyChunkByteCountMax = 256 << 10
+    /// A pull of a streamed body joins pieces up to this size. It gets a full read from the socket as it is, without a copy.
+    package var streamedBodyChunkByteCountMax = 32 << 10
     /// What a handler left unread of a body is discarded up to this size to keep the connection alive; beyond it the connection
     /// is closed after the response.
     package var drainedBodyByteCountMax = 256 << 10
