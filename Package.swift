@@ -387,7 +387,9 @@ let package = Package(
         tests("Tests/S3RequestsTests", ["Addresses", "Engines", "S3Requests", "ServerTestKit", "NIOCore", "NIOHTTP1"]),
         tests("Tests/SavedFilesTests", ["SavedFiles", "NIOSSL"]),
         tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
-        tests("Tests/SharedOperationsTests", ["Authorization", "MetadataState", "SharedOperations"]),
+        tests(
+            "Tests/SharedOperationsTests",
+            ["Authorization", "MetadataState", "RandomTestKit", "SharedOperations", "Crypto", "NIOCore", "NIOPosix"]),
         tests("Tests/SimulationKitTests", ["Raft", "SimulationKit"]),
         tests("Tests/TLSCertificatesTests", ["LogTestKit", "ServerTestKit", "TLSCertificates", "Logging"]),
         tests("Tests/SnapshotLocationsTests", ["SnapshotLocations"]),

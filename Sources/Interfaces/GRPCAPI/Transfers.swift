@@ -42,9 +42,10 @@ extension MetadataService {
     func body<Request>(
         _ messages: GRPCRequestReader<Request>, _ context: GRPCContext, _ data: @escaping @Sendable (Request) -> Data?
     ) -> UploadedBody<Request> {
-        UploadedBody(
-            messages: messages, data: data, limits: limits, hashing: objects.hashing, eventLoop: context.peer.eventLoop,
-            line: line(of: context))
+        let hasher = UploadHasher(
+            ContentHasher(md5: true, checksum: nil, crc64: true), on: objects.hashing, line: line(of: context),
+            batchByteCountMin: limits.offloadedHashByteCountMin)
+        return UploadedBody(messages: messages, data: data, limits: limits, hasher: hasher, eventLoop: context.peer.eventLoop)
     }
 
     func downloadObject(
@@ -112,13 +113,11 @@ private struct Download<Body: ObjectBodyReader>: Sendable {
     }
 }
 
-/// The data of an upload. It is hashed on the pool while the caller stores it, one job at a time.
+/// The data of an upload. It is hashed on the pool while the caller stores it.
 struct UploadedBody<Request: Message>: S3BodyStream {
     struct State {
-        var hasher = ContentHasher(md5: true, checksum: .crc64nvme)
-        var job: EventLoopFuture<ContentHasher>?
-        /// What has not been given to a job yet.
-        var gathered = ByteBuffer()
+        /// Known at the end.
+        var digests: S3BodyDigests?
         /// What is left of the last message.
         var rest: Data?
         var byteCount: UInt64 = 0
@@ -129,16 +128,24 @@ struct UploadedBody<Request: Message>: S3BodyStream {
     let messages: GRPCRequestReader<Request>
     let data: @Sendable (Request) -> Data?
     let limits: S3Limits
-    let hashing: S3HashingPool
+    let hasher: UploadHasher
     let eventLoop: any EventLoop
-    let line: AccountTurns.Line?
     let shared = Shared()
 
     var declaredByteCount: UInt64? { nil }
-    var digests: S3BodyDigests { shared.state.withLock { $0.hasher.defaultDigests } }
+    var digests: S3BodyDigests {
+        guard let digests = shared.state.withLock({ $0.digests }) else {
+            preconditionFailure("digests are known when next() has returned nil")
+        }
+        return digests
+    }
     /// Of what has been read so far.
     var byteCount: UInt64 { shared.state.withLock { $0.byteCount } }
     var toStore: BodyToStore { BodyToStore(.streamed(self), on: eventLoop) }
+
+    private static var pieceByteCountMax: Int { KeptMemory.transferByteCount / 2 }
+
+    func adopt(_ algorithm: ChecksumAlgorithm) { hasher.adopt(algorithm) }
 
     /// A long message is handed out in copies, because the caller keeps its last piece while it waits for the next message.
     private func nextPiece() async throws(S3Error) -> ByteBuffer? {
@@ -153,32 +160,27 @@ struct UploadedBody<Request: Message>: S3BodyStream {
             rest = data(message)
         }
         guard let rest else { throw .bodyIncomplete }
-        let byteCountMax = KeptMemory.transferByteCount / 2
+        let byteCountMax = Self.pieceByteCountMax
         if rest.count > byteCountMax { shared.state.withLock { $0.rest = rest.dropFirst(byteCountMax) } }
         return ByteBuffer(bytes: rest.prefix(byteCountMax))
     }
 
     func next() async throws(S3Error) -> ByteBuffer? {
-        let piece = try await nextPiece()
-        var state = shared.state.withLock { exchange(&$0, with: State()) }
-        defer { shared.state.withLock { [state] in $0 = state } }
-        if let piece {
+        if shared.state.withLock({ $0.digests != nil }) { return nil }
+        try await hasher.waitForRoom(for: Self.pieceByteCountMax, within: KeptMemory.transferByteCount)
+        guard let piece = try await nextPiece() else {
+            let digests = try await hasher.finish().digests
+            shared.state.withLock { $0.digests = digests }
+            return nil
+        }
+        let byteCount = shared.state.withLock { state in
             state.byteCount += UInt64(piece.readableBytes)
-            guard state.byteCount <= limits.entityByteCountMax else {
-                throw .entityTooLarge(proposed: state.byteCount, byteCountMax: limits.entityByteCountMax)
-            }
-            if state.gathered.readableBytes == 0 { state.gathered = piece } else { state.gathered.writeImmutableBuffer(piece) }
-            if state.gathered.readableBytes < limits.offloadedHashByteCountMin { return piece }
+            return state.byteCount
         }
-        do { if let job = state.job.take() { state.hasher = try await job.get() } } catch { throw .stopping }
-        let turn = piece == nil ? nil : await line?.take()
-        let hash = { @Sendable [hasher = state.hasher, bytes = exchange(&state.gathered, with: ByteBuffer())] in
-            defer { turn?.end() }
-            var hasher = hasher
-            hasher.update(bytes)
-            return hasher
+        guard byteCount <= limits.entityByteCountMax else {
+            throw .entityTooLarge(proposed: byteCount, byteCountMax: limits.entityByteCountMax)
         }
-        if piece == nil { state.hasher = hash() } else { state.job = hashing.start(on: eventLoop, hash) }
+        await hasher.add(.content(piece))
         return piece
     }
 

@@ -50,7 +50,7 @@ extension ObjectOperations {
                     + "actual checksum Type: \(promised.name.lowercased())")
         }
         let (content, admitted) = try await receiveContent(
-            body, of: request, computing: body.promised == nil ? info.checksumAlgorithm : nil, part: number
+            body, of: request, computing: info.checksumAlgorithm, part: number
         ) { () throws(S3Error) in
             try await access.repeating(request) { request async throws(S3Error) in
                 try await checkRoom(for: body.declaredByteCount ?? 0, part: number, request)

@@ -111,9 +111,11 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             checkKey: { await keys.problem(with: $0) })
         metrics.registerKeys(keys)
         metrics.registerOutsideStores(coordinator)
+        let hashing = S3HashingPool(threads: hashingThreads)
+        metrics.registerHashing(hashing)
         s3Handler = S3Service(
             engine: front(keys), configuration: service,
-            hashing: S3HashingPool(threads: hashingThreads), keys: keys, logger: logger, requests: requests)
+            hashing: hashing, keys: keys, logger: logger, requests: requests)
         coordinator.leases.callers.answer { [weak authority = s3Handler.authority] in await authority?.accepts($0) ?? false }
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
         engine.restoring?.tryKeys { [weak keys] in

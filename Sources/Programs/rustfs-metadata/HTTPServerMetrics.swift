@@ -1,4 +1,5 @@
 import HTTP1Server
+import SharedOperations
 import Telemetry
 
 extension PrometheusMetricsFactory {
@@ -14,6 +15,18 @@ extension PrometheusMetricsFactory {
                     "account_refusals", "Requests refused because their account had too many connections or open calls.",
                     budget.refusalCount))
             return samples
+        }
+    }
+
+    func registerHashing(_ pool: S3HashingPool) {
+        registerCollector {
+            let counts = pool.hashedByteCounts
+            let help =
+                "Bytes of uploads that the hashing threads took alone, or paired with another upload at about half the cost."
+            return [
+                .counter("upload_hashed_bytes", help, counts.alone, labels: [("mode", "alone")]),
+                .counter("upload_hashed_bytes", help, counts.paired, labels: [("mode", "paired")]),
+            ]
         }
     }
 

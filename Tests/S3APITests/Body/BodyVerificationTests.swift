@@ -290,7 +290,7 @@ struct BodyVerificationTests {
             plan: try BodyPlan(
                 operation: .putObject, contentLength: headers.first(name: "content-length"), headers: headers,
                 signature: verified, limits: S3Limits()),
-            hashing: S3HashingPool(threads: Self.pool), eventLoop: MultiThreadedEventLoopGroup.singleton.any())
+            hashing: S3HashingPool(threads: Self.pool))
         var pieces: [[UInt8]] = []
         while let piece = try await stream.next() { pieces.append(Array(piece.readableBytesView)) }
         #expect(pieces.map(\.count) == [8195, 2805])
@@ -402,8 +402,7 @@ struct BodyVerificationTests {
             operation: .putObject, contentLength: signed.first(name: "content-length"), headers: signed, signature: verified,
             limits: S3Limits())
         let stream = VerifiedBodyStream(
-            source: ScriptedBody([[1, 2]]), plan: plan, hashing: S3HashingPool(threads: Self.pool),
-            eventLoop: MultiThreadedEventLoopGroup.singleton.any())
+            source: ScriptedBody([[1, 2]]), plan: plan, hashing: S3HashingPool(threads: Self.pool))
         #expect(try await stream.next()?.readableBytes == 2)
         for _ in 0..<2 {
             let error = await errorThrown { () async throws(S3Error) in try await stream.next() }

@@ -114,7 +114,8 @@ final class PieceStream: S3BodyStream {
     let declaredByteCount: UInt64?
     private let failure: S3Error?
     private let pieces: Mutex<[ByteBuffer]>
-    private let md5: [UInt8]
+    private let bytes: [UInt8]
+    private let algorithm = Mutex<ChecksumAlgorithm?>(nil)
     /// How many pieces were asked for.
     let pullCount = Mutex(0)
 
@@ -125,8 +126,10 @@ final class PieceStream: S3BodyStream {
             stride(from: 0, to: bytes.count, by: pieceByteCount).map {
                 ByteBuffer(bytes: bytes[$0..<min($0 + pieceByteCount, bytes.count)])
             })
-        md5 = Array(Insecure.MD5.hash(data: bytes))
+        self.bytes = bytes
     }
+
+    func adopt(_ algorithm: ChecksumAlgorithm) { self.algorithm.withLock { $0 = algorithm } }
 
     func reserve(_ byteCount: Int) async throws(S3Error) {}
 
@@ -138,6 +141,10 @@ final class PieceStream: S3BodyStream {
     }
 
     var digests: S3BodyDigests {
-        get async { S3BodyDigests(md5: md5, checksum: nil) }
+        get async {
+            var hasher = ContentHasher(md5: true, checksum: algorithm.withLock { $0 })
+            hasher.update(ByteBuffer(bytes: bytes))
+            return hasher.digests
+        }
     }
 }

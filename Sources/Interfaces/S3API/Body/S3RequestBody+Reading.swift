@@ -13,14 +13,23 @@ extension S3RequestBody {
         line: AccountTurns.Line? = nil
     ) async throws(S3Error) {
         if case .streamed(let source) = body {
-            self = .streamed(VerifiedBodyStream(source: source, plan: plan, hashing: hashing, eventLoop: eventLoop, line: line))
+            self = .streamed(VerifiedBodyStream(source: source, plan: plan, hashing: hashing, line: line))
             return
         }
-        if let body = try Self(atOnce: body, plan: plan, hashing: hashing, eventLoop: eventLoop) {
+        if let body = try Self(atOnce: body, plan: plan, hashing: hashing) {
             self = body
             return
         }
         guard case .collected(let bytes) = body else { preconditionFailure("a streamed body is verified while it is read") }
+        if ChunkedDecoder(plan: plan) == nil {
+            var digester = BodyDigester(plan: plan)
+            try digester.count(bytes)
+            let hasher = UploadHasher(digester.makeHasher(), on: hashing, line: line, batchByteCountMin: 0)
+            await hasher.add(.content(bytes))
+            self = .collected(bytes, try digester.finish(try await hasher.finish()))
+            return
+        }
+        // Decoding and joining the chunks is too much for an event loop as well.
         let turn = await line?.take()
         defer { turn?.end() }
         let verified: Result<S3RequestBody, S3Error>
@@ -33,12 +42,10 @@ extension S3RequestBody {
     }
 
     /// As the other, and `nil` for a collected body that takes too long to verify on an event loop.
-    init?(
-        atOnce body: HTTPRequestBody, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop
-    ) throws(S3Error) {
+    init?(atOnce body: HTTPRequestBody, plan: BodyPlan, hashing: S3HashingPool) throws(S3Error) {
         switch body {
         case .streamed(let source):
-            self = .streamed(VerifiedBodyStream(source: source, plan: plan, hashing: hashing, eventLoop: eventLoop))
+            self = .streamed(VerifiedBodyStream(source: source, plan: plan, hashing: hashing))
         case .collected(let bytes):
             guard bytes.readableBytes < plan.offloadedHashByteCountMin else { return nil }
             self = try Self.verify(bytes, plan: plan).get()
@@ -55,23 +62,21 @@ extension S3RequestBody {
                 return .collected(bytes, S3BodyDigests(md5: [], checksum: nil))
             }
             var digester = BodyDigester(plan: plan)
+            var hasher = digester.makeHasher()
             guard var decoder = ChunkedDecoder(plan: plan) else {
-                try digester.process(.content(bytes))
-                return .collected(bytes, try digester.finish())
+                try digester.count(bytes)
+                hasher.update(bytes)
+                return .collected(bytes, try digester.finish(hasher))
             }
             var content = ByteBuffer()
             decoder.feed(bytes)
             while let event = try decoder.next() {
-                switch event {
-                case .content(var piece):
-                    try digester.process(.content(piece))
-                    if content.readableBytes == 0 { content = piece } else { content.writeBuffer(&piece) }
-                case .chunkEnd(let signature): try digester.process(.chunkEnd(signature: signature))
-                case .trailers(let trailers): try digester.process(.trailers(trailers))
-                }
+                try digester.step(for: event)?.run(on: &hasher)
+                guard case .content(let piece) = event else { continue }
+                if content.readableBytes == 0 { content = piece } else { content.writeImmutableBuffer(piece) }
             }
             try decoder.finish()
-            return .collected(content, try digester.finish())
+            return .collected(content, try digester.finish(hasher))
         }
     }
 

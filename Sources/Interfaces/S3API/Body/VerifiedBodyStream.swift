@@ -1,6 +1,7 @@
 package import Authorization
 package import Fairness
 package import HTTP1Server
+package import MetadataState
 package import NIOCore
 package import SharedOperations
 import Synchronization
@@ -8,25 +9,20 @@ import Synchronization
 /// A body that is decoded and verified while it is read.
 ///
 /// The caller gets each piece at once and unshared copies are never made: hashing goes on beside the caller's own work, on the
-/// hashing threads, one job at a time in the order of the bytes. What has been handed out is therefore *not yet* verified; only
-/// the `nil` at the end says that it is. At most one job is under way and one is being gathered, so that memory is bounded.
+/// hashing threads. What has been handed out is therefore *not yet* verified; only the `nil` at the end says that it is.
 package final class VerifiedBodyStream: S3BodyStream {
     package let declaredByteCount: UInt64?
     private let source: any HTTPBodyStream
-    private let hashing: S3HashingPool
-    private let line: AccountTurns.Line?
-    private let eventLoop: any EventLoop
-    private let offloadedByteCountMin: Int
-    private let digester: Mutex<BodyDigester>
+    private let hasher: UploadHasher
     private let state: Mutex<State?>
     private let result = Mutex<S3BodyDigests?>(nil)
 
+    /// One read from the socket.
+    private static let pieceByteCountMax = 128 << 10
+
     private struct State: Sendable {
         var decoder: ChunkedDecoder?
-        /// Not yet given to the hashing threads.
-        var gathered: [BodyDigester.Item] = []
-        var gatheredByteCount = 0
-        var job: EventLoopFuture<S3Error?>?
+        var digester: BodyDigester
         var outcome: Outcome?
     }
 
@@ -35,19 +31,16 @@ package final class VerifiedBodyStream: S3BodyStream {
         case failed(S3Error)
     }
 
-    package init(
-        source: any HTTPBodyStream, plan: BodyPlan, hashing: S3HashingPool, eventLoop: any EventLoop,
-        line: AccountTurns.Line? = nil
-    ) {
-        self.line = line
+    package init(source: any HTTPBodyStream, plan: BodyPlan, hashing: S3HashingPool, line: AccountTurns.Line? = nil) {
+        let digester = BodyDigester(plan: plan)
         self.source = source
-        self.hashing = hashing
-        self.eventLoop = eventLoop
         self.declaredByteCount = plan.declaredByteCount
-        self.offloadedByteCountMin = plan.offloadedHashByteCountMin
-        self.digester = Mutex(BodyDigester(plan: plan))
-        self.state = Mutex(State(decoder: ChunkedDecoder(plan: plan)))
+        self.hasher = UploadHasher(
+            digester.makeHasher(), on: hashing, line: line, batchByteCountMin: plan.offloadedHashByteCountMin)
+        self.state = Mutex(State(decoder: ChunkedDecoder(plan: plan), digester: digester))
     }
+
+    package func adopt(_ algorithm: ChecksumAlgorithm) { hasher.adopt(algorithm) }
 
     /// - Throws: the first failure, at this and every later call.
     package func next() async throws(S3Error) -> ByteBuffer? {
@@ -86,20 +79,17 @@ package final class VerifiedBodyStream: S3BodyStream {
     private func advance(_ state: inout State) async throws(S3Error) -> ByteBuffer? {
         while true {
             if let bytes = try await nextContent(&state) { return bytes }
+            try await hasher.waitForRoom(for: Self.pieceByteCountMax, within: KeptMemory.transferByteCount)
             guard let bytes = try await pull() else { break }
             if state.decoder == nil {
                 if bytes.readableBytes == 0 { continue }
-                try await gather(.content(bytes), &state)
+                try await hash(.content(bytes), &state)
                 return bytes
             }
             state.decoder?.feed(bytes)
         }
         try state.decoder?.finish()
-        try await awaitJob(&state)
-        let digests = try digester.withLock { [gathered = state.gathered] digester throws(S3Error) in
-            for item in gathered { try digester.process(item) }
-            return try digester.finish()
-        }
+        let digests = try state.digester.finish(try await hasher.finish())
         result.withLock { $0 = digests }
         return nil
     }
@@ -111,13 +101,9 @@ package final class VerifiedBodyStream: S3BodyStream {
     private func nextContent(_ state: inout State) async throws(S3Error) -> ByteBuffer? {
         var content = ByteBuffer()
         while content.readableBytes < Self.pieceByteCountMin, let event = try state.decoder?.next() {
-            switch event {
-            case .content(let bytes):
-                try await gather(.content(bytes), &state)
-                if content.readableBytes == 0 { content = bytes } else { content.writeImmutableBuffer(bytes) }
-            case .chunkEnd(let signature): try await gather(.chunkEnd(signature: signature), &state)
-            case .trailers(let trailers): try await gather(.trailers(trailers), &state)
-            }
+            try await hash(event, &state)
+            guard case .content(let bytes) = event else { continue }
+            if content.readableBytes == 0 { content = bytes } else { content.writeImmutableBuffer(bytes) }
         }
         return content.readableBytes > 0 ? content : nil
     }
@@ -130,45 +116,8 @@ package final class VerifiedBodyStream: S3BodyStream {
         }
     }
 
-    // MARK: Hashing
-
-    /// Items without bytes count too, so that a body of tiny chunks gathers no long list.
-    private static let itemByteCount = 256
-
-    private func gather(_ item: BodyDigester.Item, _ state: inout State) async throws(S3Error) {
-        state.gathered.append(item)
-        state.gatheredByteCount += Self.itemByteCount
-        if case .content(let bytes) = item { state.gatheredByteCount += bytes.readableBytes }
-        guard state.gatheredByteCount >= offloadedByteCountMin else { return }
-        // The jobs share one digester, and the threads keep no order: the earlier one must have ended.
-        try await awaitJob(&state)
-        let items = state.gathered
-        state.gathered = []
-        state.gatheredByteCount = 0
-        let turn = await line?.take()
-        state.job = hashing.start(on: eventLoop) { [self] () -> S3Error? in
-            defer { turn?.end() }
-            return digester.withLock { digester -> S3Error? in
-                do throws(S3Error) {
-                    for item in items { try digester.process(item) }
-                    return nil
-                } catch {
-                    return error
-                }
-            }
-        }
-    }
-
-    private func awaitJob(_ state: inout State) async throws(S3Error) {
-        guard let job = state.job else { return }
-        state.job = nil
-        let failure: S3Error?
-        do {
-            failure = try await job.get()
-        } catch {
-            throw .stopping
-        }
-        if let failure { throw failure }
+    private func hash(_ event: ChunkedDecoder.Event, _ state: inout State) async throws(S3Error) {
+        if let step = try state.digester.step(for: event) { await hasher.add(step) }
     }
 }
 

@@ -73,7 +73,7 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
             admitted.request.facts.admit(right)
             guard hasWholeBody || service.configuration.turns == nil,
                 let body = try S3RequestBody(
-                    atOnce: report.request.body, plan: admitted.plan, hashing: service.hashing, eventLoop: eventLoop)
+                    atOnce: report.request.body, plan: admitted.plan, hashing: service.hashing)
             else { return false }
             admitted.request.body = body
             return true

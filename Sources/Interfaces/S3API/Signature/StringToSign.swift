@@ -1,4 +1,4 @@
-package import Crypto
+import Crypto
 import MetadataState
 import TextFormats
 
@@ -20,7 +20,7 @@ package enum StringToSign {
     ///   - previousSignature: hexadecimal; the request's for the first chunk.
     ///   - chunkHash: the SHA-256 of the chunk's bytes.
     package static func chunk(
-        previousSignature: [UInt8], chunkHash: SHA256Digest, timestamp: String, scope: SigningScope
+        previousSignature: [UInt8], chunkHash: some Sequence<UInt8>, timestamp: String, scope: SigningScope
     ) -> [UInt8] {
         var text = head("AWS4-HMAC-SHA256-PAYLOAD", timestamp: timestamp, scope: scope)
         text.append(contentsOf: previousSignature)

@@ -39,7 +39,7 @@ extension ObjectOperations {
     /// disk is full) the half-written body is removed and nothing is left.
     ///
     /// - Parameters:
-    ///   - algorithm: a checksum to compute besides what the client asked for.
+    ///   - algorithm: that of a part's upload. The client has asked for the same checksum, or for none.
     ///   - beforeStoring: asked once before a large body is read, so that a request that must fail does not send gigabytes first.
     ///     It returns the cipher and the class of that body. An inline body stays plaintext until the write is made.
     /// - Returns: the content, and the request with the right that its caller has now.
@@ -47,21 +47,26 @@ extension ObjectOperations {
         _ body: BodyToStore, of request: ClientRequest, computing algorithm: ChecksumAlgorithm? = nil,
         part: UInt16 = 0, beforeStoring: () async throws(S3Error) -> (cipher: ObjectCipher?, storageClass: String?)
     ) async throws(S3Error) -> (content: ReceivedContent, request: ClientRequest) {
-        var hasher = ContentHasher(md5: false, checksum: algorithm)
         switch body.bytes {
         case .collected(let bytes, var digests):
-            hasher = try await hashing(bytes, with: hasher, on: body.eventLoop)
-            digests.checksum = digests.checksum ?? hasher.objectChecksum
+            if let algorithm, digests.checksum == nil {
+                digests.checksum = digests.known(algorithm)
+                if digests.checksum == nil {
+                    let hasher = ContentHasher(md5: false, checksum: algorithm)
+                    digests.checksum = try await hashing(bytes, with: hasher, on: body.eventLoop).objectChecksum
+                }
+            }
             if bytes.readableBytes <= VersionBody.inlineByteCountMax {
                 return (ReceivedContent(body: .inline(bytes), digests: digests), request)
             }
             let (cipher, storageClass) = try await beforeStoring()
             let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
             let receipt = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
-                _ = try await append(bytes, to: writer, ContentHasher(md5: false, checksum: nil), request, on: body.eventLoop)
+                try await append(bytes, to: writer, request)
             }
             return (ReceivedContent(body: .stored(receipt), digests: digests), request)
         case .streamed(let stream):
+            if let algorithm { stream.adopt(algorithm) }
             var pending = ByteBuffer()
             if (stream.declaredByteCount ?? 0) <= UInt64(VersionBody.inlineByteCountMax) {
                 var hasEnded = false
@@ -70,33 +75,44 @@ extension ObjectOperations {
                         hasEnded = true
                         break
                     }
-                    pending.writeBuffer(&piece)
+                    if pending.readableBytes == 0, piece.readableBytes > VersionBody.inlineByteCountMax {
+                        pending = piece
+                    } else {
+                        pending.writeBuffer(&piece)
+                    }
                 }
                 if hasEnded {
-                    hasher = try await hashing(pending, with: hasher, on: body.eventLoop)
-                    var digests = await stream.digests
-                    digests.checksum = digests.checksum ?? hasher.objectChecksum
+                    let digests = await stream.digests
                     return (ReceivedContent(body: .inline(pending), digests: digests), try await afterBody(of: request))
                 }
             }
             let (cipher, storageClass) = try await beforeStoring()
             let new = NewBody(bucket: request.bucket, storageClass: storageClass, byteCount: body.declaredByteCount)
-            let first = pending
             var admitted = request
             let receipt = try await storing(new, request, cipher: cipher, part: part) { writer throws(S3Error) in
-                var piece: ByteBuffer? = first
+                var piece: ByteBuffer? = exchange(&pending, with: ByteBuffer())
+                var nextCheck = NIODeadline.distantPast
                 while let bytes = piece {
-                    try await access.credentials.requireValid(request.identity)
-                    if bytes.readableBytes > 0 {
-                        hasher = try await append(bytes, to: writer, hasher, request, on: body.eventLoop)
+                    if NIODeadline.now() >= nextCheck {
+                        try await access.credentials.requireValid(request.identity)
+                        nextCheck = .now() + Self.callerCheckInterval
                     }
+                    if bytes.readableBytes > 0 { try await append(bytes, to: writer, request) }
                     piece = try await stream.next()
                 }
                 admitted = try await afterBody(of: request)
             }
-            var digests = await stream.digests
-            digests.checksum = digests.checksum ?? hasher.objectChecksum
-            return (ReceivedContent(body: .stored(receipt), digests: digests), admitted)
+            return (ReceivedContent(body: .stored(receipt), digests: await stream.digests), admitted)
+        }
+    }
+
+    /// How long an upload may go on after its caller has been disabled. Its end is always checked, so it stores nothing.
+    private static var callerCheckInterval: TimeAmount { .milliseconds(10) }
+
+    /// Writes one piece of a body, in one turn.
+    private func append(_ bytes: ByteBuffer, to writer: any ObjectBodyWriter, _ request: ClientRequest) async throws(S3Error) {
+        try await inTurn(of: request.identity, bucket: request.bucket) { () async throws(S3Error) in
+            try await request.answering { () async throws(EngineError) in try await writer.write(bytes) }
         }
     }
 

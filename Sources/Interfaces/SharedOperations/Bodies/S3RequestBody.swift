@@ -11,11 +11,24 @@ package struct S3BodyDigests: Sendable, Equatable {
     package var checksum: ObjectChecksum?
     /// The CRC64NVME of a part, and of an object for which no checksum was asked.
     package var crc64: UInt64?
+    /// Of the whole body, where its signature or its checksum needed that.
+    package var sha256: [UInt8]?
 
     package init(md5: [UInt8], checksum: ObjectChecksum?, crc64: UInt64? = nil) {
         self.md5 = md5
         self.checksum = checksum
         self.crc64 = crc64
+    }
+
+    /// The checksum by this algorithm, if it has been computed for any purpose.
+    package func known(_ algorithm: ChecksumAlgorithm) -> ObjectChecksum? {
+        switch algorithm {
+        case checksum?.algorithm: checksum
+        case .crc64nvme: crc64.map { ObjectChecksum(crc64: $0) }
+        case .md5: md5.isEmpty ? nil : ObjectChecksum(algorithm: .md5, kind: .fullObject, digest: md5)
+        case .sha256: sha256.map { ObjectChecksum(algorithm: .sha256, kind: .fullObject, digest: $0) }
+        default: nil
+        }
     }
 }
 
@@ -28,6 +41,8 @@ package protocol S3BodyStream: Sendable {
     var declaredByteCount: UInt64? { get }
     /// For a reader that keeps what it reads, before the first `next()`: waits until so many bytes may be held.
     func reserve(_ byteCount: Int) async throws(S3Error)
+    /// For a part, before the first `next()`: `digests` must have a checksum by its upload's algorithm, and need no `crc64`.
+    func adopt(_ algorithm: ChecksumAlgorithm)
     /// The next bytes of content; `nil` at the verified end.
     func next() async throws(S3Error) -> ByteBuffer?
     /// Available after `next()` has returned `nil`.
