@@ -3,7 +3,7 @@ import BodyIdentity
 package import Engines
 package import Logging
 import MetadataState
-package import NIOCore
+import NIOCore
 package import NIOPosix
 package import ObjectDataStore
 package import PeerTransport
