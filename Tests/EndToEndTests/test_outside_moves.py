@@ -3,10 +3,12 @@
 import concurrent.futures
 import contextlib
 import datetime
+import io
 import os
 import threading
 
 import pytest
+from boto3.s3.transfer import TransferConfig
 from botocore.exceptions import ClientError
 from support import bodies
 from support.admin import ask, rustfs_admin
@@ -191,3 +193,43 @@ def test_transitions_move_versions_to_the_stores_of_their_classes(cluster, store
     preview = rustfs_admin("lifecycle", "preview", "tiers", "--rule", "off", node=node).out
     assert "move to GLACIER" in preview
     assert "would move 1 version " in preview
+
+
+@pytest.mark.parametrize("part_count", [0, 2, 17])
+def test_objects_that_share_bodies_move_alone(cluster, part_count):
+    node = cluster.nodes[0]
+    s3 = make_client(node)
+    first, second, third = (f"shared-{part_count}-{number}" for number in range(3))
+    for name in (first, second, third):
+        s3.create_bucket(Bucket=name)
+    body = os.urandom(max(0, part_count - 1) * (5 << 20) + SIZE)
+    s3.upload_fileobj(io.BytesIO(body), first, "k", Config=TransferConfig(multipart_threshold=5 << 20, multipart_chunksize=5 << 20))
+    files = set(node.body_files())
+
+    def check(*names):
+        for name in names:
+            assert s3.get_object(Bucket=name, Key="k")["Body"].read() == body
+
+    def stamp(name):
+        head = s3.head_object(Bucket=name, Key="k")
+        return head["ETag"], head["LastModified"]
+
+    s3.copy_object(Bucket=second, Key="k", CopySource=f"{first}/k")
+    before = stamp(second)
+    check(second)
+    start_move(node, second, "far")
+    wait_for_moves(node, second)
+    assert set(node.body_files()) == files and stamp(second) == before
+    s3.delete_object(Bucket=first, Key="k")
+    wait_until(lambda: len(node.body_files()) == len(files) - max(1, part_count), 30, node.body_files)
+    check(second)
+
+    # And back to the nodes, from a body that two objects share in the store.
+    start_move(node, third, "far")
+    s3.copy_object(Bucket=third, Key="k", CopySource=f"{second}/k")
+    start_move(node, third, "local")
+    wait_for_moves(node, third)
+    check(second, third)
+    s3.delete_object(Bucket=third, Key="k")
+    wait_until(lambda: len(node.body_files()) == len(files) - max(1, part_count), 30, node.body_files)
+    check(second)

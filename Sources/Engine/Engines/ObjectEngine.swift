@@ -120,7 +120,7 @@ package protocol ObjectEngine: Sendable {
     /// The stored bodies of a version, or of one of its parts, if a copy may use them instead of new ones. Each was found readable
     /// at a few places. The caller holds a reader of the version. - Returns: none if the bytes have to be copied.
     func sharableBodies(
-        of source: SharedSource, part: UInt16?, for copy: NewBody
+        of source: SharedSource, part: UInt16?, into bucket: String
     ) async throws(EngineError) -> [StoredBody]
     /// Gives up a finished body that no write will name.
     func discardBody(_ body: StoredBody) async

@@ -46,10 +46,12 @@ package final class PutDescription: Sendable {
     }
 
     /// For a copy that shares its source's content. - Parameter encryption: from `ObjectOperations.sharedEncryption`.
-    package func request(sharing source: SharedSource, checksum: ObjectChecksum?, encryption: ObjectEncryption?) -> ShareObject
-    {
+    package func request(
+        sharing source: SharedSource, partCount: UInt16, checksum: ObjectChecksum?, encryption: ObjectEncryption?
+    ) -> ShareObject {
         ShareObject(
-            source, bucket: bucket, key: key, checksum: encryption?.maskedChecksum == nil ? checksum : nil,
+            source, partCount: partCount, bucket: bucket, key: key,
+            checksum: encryption?.maskedChecksum == nil ? checksum : nil,
             attributes: attributes, owner: owner, conditions: conditions,
             protection: protection?.protection(encryption) ?? ObjectProtection(encryption: encryption))
     }

@@ -36,7 +36,7 @@ import Testing
             CompleteMultipartUpload(upload: upload, parts: [CompletedPart(number: 1, etag: .tag(long), checksum: nil)]).change,
             CheckObject(bucket: reference, key: key, conditions: WriteConditions(ifNoneMatch: [.tag(long)])).change,
         ]
-        let source = SharedSource(bucket: "other", key: key, versionID: .null, revision: 9)
+        let source = SharedSource(bucket: "other", key: key, versionID: .null, revision: 9, copyStore: "far")
         let (stored, etag) = (StoredBody(id: Sample.bodyID(1), length: 7), EntityTag(high: 1, low: 2))
         changes.append(ShareObject(source, bucket: reference, key: key, owner: owner).change)
         changes.append(
@@ -46,6 +46,9 @@ import Testing
             ).change)
         changes.append(
             SharePart(source, upload: upload, number: 2, body: stored, etag: etag, checksum: checksum, crc64: 3).change)
+        for user in [BodyUser.version(key: [1, 2]), .part(upload.uploadID, number: 3)] {
+            changes.append(ReplaceBody(Sample.bodyID(2), of: user, by: stored).change)
+        }
         if let check = try? CheckEmpty(bucket: reference, prefix: key.bytes) { changes.append(check.change) }
         return changes
     }()

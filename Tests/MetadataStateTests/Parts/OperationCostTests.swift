@@ -205,8 +205,19 @@ import Testing
             return Sample.delete("b", name)
         case .renameObject: return Sample.rename(other, to: name)
         case .shareObject:
-            return ShareObject(try harness.source(other), bucket: bucket, key: key, attributes: attributes, owner: Sample.owner)
-                .change
+            try harness.putObject("parts", parts: 1024, external: false)
+            return ShareObject(
+                try harness.source("parts"), partCount: 1024, bucket: bucket, key: key, attributes: attributes,
+                owner: Sample.owner
+            ).change
+        case .replaceBody:
+            let id = OutsideID(high: 1, low: 1)
+            try harness.putObject("parts", parts: 1024, external: false)
+            try harness.make(
+                ShareObject(try harness.source("parts"), partCount: 1024, bucket: bucket, key: key, owner: Sample.owner).change)
+            try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
+            try harness.queueBodies(of: "b", to: .store("far"))
+            return try harness.replacement(for: harness.reader.moves(after: nil, countMax: 1)[0]).change
         case .sharePart:
             let upload = try harness.begin(name)
             try harness.makeEach([Sample.part(upload, 1, external), Sample.delete("b", name)])

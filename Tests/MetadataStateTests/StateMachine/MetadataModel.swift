@@ -153,7 +153,7 @@ struct MetadataModel: Equatable {
         case .createMultipartUpload, .putPart, .abortMultipartUpload, .changeAccess, .checkObject, .trimChanges, .setCursor,
             .abandonBodies, .renameObject, .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects,
             .pauseLifecycle,
-            .noteBackup, .checkEmpty, .shareObject, .sharePart,
+            .noteBackup, .checkEmpty, .shareObject, .sharePart, .replaceBody,
             .markTime, .rewrapKey, .readObject, .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased,
             .countExternalBodies, .fenceRequest, .forgetRequests, .outside, .tidyParts, .recoverBodies:
             return nil
@@ -251,7 +251,7 @@ struct MetadataModel: Equatable {
                 cursors[request.name] = request.position
                 return .success(.done)
             case .setBucketLock, .setObjectLock, .setQuota, .countMetadata, .expireObjects, .pauseLifecycle, .markTime,
-                .noteBackup, .shareObject, .sharePart,
+                .noteBackup, .shareObject, .sharePart, .replaceBody,
                 .rewrapKey, .readObject,
                 .grantLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .countExternalBodies, .fenceRequest,
                 .forgetRequests, .outside, .tidyParts, .recoverBodies:

@@ -9,6 +9,42 @@ extension ApplyHarness {
         let found = try reader.version(of: Sample.key(key), id: nil, in: bucket())
         return SharedSource(bucket: "b", key: Sample.key(key), versionID: found.id, revision: found.revision)
     }
+
+    mutating func queueBodies(of bucket: String, to place: BodyPlace) throws {
+        try make(.outside(.place(bucket: bucket, place, move: true)))
+        while try reader.outsideState()?.jobCount != 0 { try make(.outside(.advanceJob(bucket: bucket))) }
+    }
+
+    /// Does what the mover does before it proposes this.
+    mutating func replacement(for move: BodyMove) throws -> ReplaceBody {
+        var id = BodyID(origin: 77, sequence: index)
+        if let store = move.target.store {
+            id = id.bornOutside
+            let state = try reader.outsideState()
+            try make(.outside(.reserve(id, store: store, lineage: try #require(state).lineage, nonce: 1, forMove: false)))
+        }
+        return ReplaceBody(move.body.id, of: try #require(move.user), by: StoredBody(id: id, length: move.body.length))
+    }
+
+    fileprivate mutating func finishMoves() throws {
+        for move in try reader.moves(after: nil, countMax: .max) {
+            let request = try replacement(for: move)
+            try make(request.change)
+        }
+        try tidy()
+        try expectConsistent()
+    }
+
+    /// The stores of an object's bodies, with "" for the nodes.
+    fileprivate func places(of key: String, in name: String) throws -> Set<String> {
+        let record = try reader.bucket(named: name)
+        let found = try reader.version(of: Sample.key(key), id: nil, in: try #require(record))
+        var ids: [BodyID] = found.record.bodyID.map { [$0] } ?? []
+        for part in try reader.manifest(at: found.storeKey)?.parts ?? [] {
+            if case .stored(let id) = part.record.location { ids.append(id) }
+        }
+        return Set(try ids.map { try reader.bodyReference($0)?.copy?.store ?? "" })
+    }
 }
 
 @Suite struct SharingTests {
@@ -16,7 +52,7 @@ extension ApplyHarness {
     private static let put = Sample.put("b", "k", Sample.stored(1, length: 5 << 20))
 
     private func copy(_ source: SharedSource, to key: String, in bucket: String = "b") -> MetadataChange {
-        ShareObject(source, bucket: Sample.reference(bucket), key: Sample.key(key), owner: Sample.owner).change
+        ShareObject(source, partCount: 100, bucket: Sample.reference(bucket), key: Sample.key(key), owner: Sample.owner).change
     }
 
     private func part(_ source: SharedSource, _ upload: MultipartUploadReference, _ number: UInt16) -> MetadataChange {
@@ -84,7 +120,7 @@ extension ApplyHarness {
         let source = try harness.source()
         try harness.make(Sample.createBucket("theirs", owner: Sample.stranger))
         #expect(try harness.code(copy(source, to: "k", in: "theirs")) == .noSuchVersion)
-        #expect(try harness.reader.sharableBodies(of: source, part: nil, into: "theirs", store: nil) == [])
+        #expect(try harness.reader.sharableBodies(of: source, part: nil, into: "theirs") == [])
         let (plain, encrypted) = (try harness.begin("p"), try harness.begin("e", Sample.encrypted))
         #expect(try harness.code(part(source, encrypted, 1)) != nil)
         try harness.make(Sample.put("b", "k", Sample.stored(2)))
@@ -116,19 +152,99 @@ extension ApplyHarness {
         #expect(try harness.reader.objects(needing: [Self.body.id]).map(\.bucket) == ["b", "c"])
     }
 
-    @Test("A body is shared only where the copy's own would go, and only if no job is moving it")
+    @Test("A body is shared only where the copy's own would go, and only if it is not queued to move")
     func places() throws {
         var harness = try harness(parts: 0)
         let (source, id) = (try harness.source(), OutsideID(high: 1, low: 1))
         func bodies(into bucket: String, store: String? = nil) throws -> [StoredBody] {
-            try harness.reader.sharableBodies(of: source, part: nil, into: bucket, store: store)
+            var wanted = source
+            wanted.copyStore = store
+            return try harness.reader.sharableBodies(of: wanted, part: nil, into: bucket)
         }
         try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
         #expect(try bodies(into: "c") == [Self.body])
         #expect(try bodies(into: "c", store: "far") == [])
         try harness.make(.outside(.place(bucket: "c", .store("far"), move: false)))
         #expect(try bodies(into: "c") == [])
-        try harness.makeEach([Sample.createBucket("d"), .outside(.place(bucket: "b", .store("far"), move: true))])
+        #expect(try harness.code(copy(source, to: "copy", in: "c")) == .noSuchVersion)
+        try harness.make(Sample.createBucket("d"))
+        try harness.queueBodies(of: "b", to: .store("far"))
         #expect(try bodies(into: "d") == [])
+        #expect(try harness.code(copy(source, to: "copy", in: "d")) == .noSuchVersion)
+    }
+
+    // MARK: Moves
+
+    /// "b" and "c" each have "k" with the same bodies, and there is a store "far".
+    private func copied(parts: UInt16) throws -> ApplyHarness {
+        var harness = try harness(parts: parts)
+        let id = OutsideID(high: 1, low: 1)
+        try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
+        try harness.make(copy(harness.source(), to: "k", in: "c"))
+        return harness
+    }
+
+    @Test(
+        "A move takes only its own bucket's object, which keeps its revision", arguments: [0, 2, 17] as [UInt16], ["b", "c"])
+    func movingAlone(parts: UInt16, mover: String) throws {
+        var harness = try copied(parts: parts)
+        let (source, counters) = (try harness.source(), try harness.counters(of: mover))
+        try harness.queueBodies(of: mover, to: .store("far"))
+        try harness.finishMoves()
+        #expect(try harness.places(of: "k", in: mover) == ["far"])
+        #expect(try harness.places(of: "k", in: mover == "b" ? "c" : "b") == [""])
+        #expect(try harness.source() == source)
+        #expect(try harness.counters(of: mover) == counters)
+        try harness.makeEach([Sample.delete("b", "k"), Sample.delete("c", "k")])
+        try harness.tidy()
+        #expect(try harness.storedBodyIDs() == [])
+    }
+
+    @Test("A pending move follows a rename", arguments: [0, 2, 17] as [UInt16])
+    func renaming(parts: UInt16) throws {
+        var harness = try copied(parts: parts)
+        try harness.queueBodies(of: "b", to: .store("far"))
+        try harness.make(Sample.rename("k", to: "l"))
+        try harness.finishMoves()
+        #expect(try harness.places(of: "l", in: "b") == ["far"])
+        #expect(try harness.places(of: "k", in: "c") == [""])
+    }
+
+    @Test("A pending move follows a completion", arguments: [2, 20] as [UInt16])
+    func completing(count: UInt16) throws {
+        var harness = try copied(parts: 0)
+        let (source, upload) = (try harness.source(), try harness.begin("p"))
+        let numbers: [UInt16] = Array(1...21)
+        try harness.makeEach(numbers.map { part(source, upload, $0) })
+        try harness.queueBodies(of: "b", to: .store("far"))
+        try harness.make(Sample.complete(upload, Array(1...count)))
+        try harness.finishMoves()
+        #expect(try harness.places(of: "p", in: "b") == ["far"])
+        #expect(try harness.places(of: "k", in: "c") == [""])
+    }
+
+    @Test("A deletion, an overwrite or another target ends a pending move", arguments: [0, 2, 17] as [UInt16], 0..<3)
+    func overtaking(parts: UInt16, way: Int) throws {
+        var harness = try copied(parts: parts)
+        try harness.queueBodies(of: "b", to: .store("far"))
+        let late = try harness.replacement(for: harness.reader.moves(after: nil, countMax: 1)[0])
+        switch way {
+        case 0: try harness.make(Sample.delete("b", "k"))
+        case 1: try harness.make(Sample.put("b", "k", Sample.stored(900)))
+        default: try harness.queueBodies(of: "b", to: .local)
+        }
+        try harness.tidy()
+        #expect(try harness.reader.moves(after: nil, countMax: 1) == [])
+        #expect(try harness.code(late.change) == .preconditionFailed)
+        #expect(try harness.reader.location(of: late.new.id) == nil)
+        try harness.expectConsistent()
+    }
+
+    @Test("A body that only one object has left moves as a whole again")
+    func lastUser() throws {
+        var harness = try copied(parts: 0)
+        try harness.make(Sample.delete("c", "k"))
+        try harness.queueBodies(of: "b", to: .store("far"))
+        #expect(try harness.reader.moves(after: nil, countMax: 9) == [BodyMove(body: Self.body, target: .store("far"))])
     }
 }

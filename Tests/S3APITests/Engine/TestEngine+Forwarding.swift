@@ -31,9 +31,9 @@ extension TestEngine {
     func runs(_ version: ClusterVersion) -> Bool { real.runs(version) }
     var isCutOff: Bool { real.isCutOff }
 
-    func sharableBodies(of source: SharedSource, part: UInt16?, for copy: NewBody) async throws(EngineError) -> [StoredBody] {
+    func sharableBodies(of source: SharedSource, part: UInt16?, into bucket: String) async throws(EngineError) -> [StoredBody] {
         guard state.withLock({ $0.sharesBodies }) else { return [] }
-        return try await real.sharableBodies(of: source, part: part, for: copy)
+        return try await real.sharableBodies(of: source, part: part, into: bucket)
     }
 
     func probe(

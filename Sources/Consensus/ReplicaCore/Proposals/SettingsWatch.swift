@@ -36,7 +36,7 @@ extension Entry {
         switch OperationType(rawValue: payload.storage[start + typeOffset]) {
         case .putObject, .putProtectedObject, .deleteObject, .deleteWithRelease, .updateMetadata, .renameObject,
             .setObjectTagging, .createMultipartUpload, .createProtectedUpload, .putPart, .putPartWithCRC64, .shareObject,
-            .sharePart,
+            .sharePart, .replaceBody,
             .completeMultipartUpload, .abortMultipartUpload, .tidyParts, .expireObjects, .markTime, .trimChanges, .setCursor,
             .grantLease, .grantUserLease, .revokeLease, .claimLeases, .keepLeases, .acknowledgeReleased, .forgetRequests:
             return false

@@ -35,14 +35,14 @@ extension RestoreProof {
         } while lastCopy != nil
         if gone.isEmpty { return }
 
-        var lastMove: BodyID?
+        var lastMove: BodyMove?
         repeat {
             let page = try await read { [lastMove] saved throws(MetadataReadError) in
                 try saved.moves(after: lastMove, countMax: countMax)
             }
             let futile = page.filter { move in move.target.store.map { gone.contains($0) } ?? false }
-            try await amend(futile.map { .cancelMove($0.body.id) })
-            lastMove = page.last?.body.id
+            try await amend(futile.map { .cancelMove($0.body.id, for: $0.user) })
+            lastMove = page.last
         } while lastMove != nil
         try await amend(gone.map { .forgetStore($0) })
     }

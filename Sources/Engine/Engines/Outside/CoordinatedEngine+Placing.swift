@@ -19,6 +19,11 @@ extension CoordinatedEngine {
         try await reserve(id, in: name, forMove: true, byteCountMax: try await outside.location(of: id)?.length)
     }
 
+    /// Writes a new body that takes the place of a shared one, for `ReplaceBody`.
+    func makeBodyWriter(replacing body: StoredBody, in name: String) async throws(EngineError) -> OutsideWriter {
+        try await reserve(bodies.makeBodyID().bornOutside, in: name, forMove: false, byteCountMax: body.length)
+    }
+
     private func storeName(for body: NewBody) async throws(EngineError) -> String? {
         if let name = body.storageClass.flatMap(outside.storeName(ofClass:)) { return name }
         if try publication.view().outside == nil { return nil }

@@ -41,17 +41,19 @@ extension OutsideMover {
         if failed.isEmpty { return [:] }
         let overtaken = await read { reader throws(MetadataReadError) -> [BodyMove] in
             var found: [BodyMove] = []
-            for move in failed where try reader.metadata.move(of: move.body.id)?.target != move.target { found.append(move) }
+            for move in failed where try reader.metadata.move(of: move.body.id, for: move.user)?.target != move.target {
+                found.append(move)
+            }
             return found
         }
         for move in overtaken ?? [] {
             failures[move.body.id] = nil
-            if move.target == .local { engine.outside.ownFiles.abandonReturn(of: [move.body.id]) }
+            if move.target == .local, move.user == nil { engine.outside.ownFiles.abandonReturn(of: [move.body.id]) }
         }
         return failures
     }
 
-    /// Writes the body to its target. If that is a store, it also completes the move.
+    /// Writes the body to its target. Unless the body itself moves back, it also completes the move.
     private func copy(_ attempt: inout MoveAttempt) async throws(EngineError) {
         let (body, outside) = (attempt.move.body, engine.outside)
         let source = engine.makeBodyReader(for: .backup)
@@ -59,11 +61,19 @@ extension OutsideMover {
         var bytes = try await piece(of: body, at: 0, from: source)
         let writer: any ObjectBodyWriter
         var reserved: OutsideCopy?
+        var written = body
         if let store = attempt.move.target.store {
             try await requireReads(from: store)
-            let made = try await engine.makeBodyWriter(copying: body.id, to: store)
+            let made: OutsideWriter
+            if attempt.move.user == nil {
+                made = try await engine.makeBodyWriter(copying: body.id, to: store)
+            } else {
+                made = try await engine.makeBodyWriter(replacing: body, in: store)
+            }
             writer = made
             reserved = made.copy
+        } else if attempt.move.user != nil {
+            writer = try await engine.bodies.makeWriter(expecting: body.length)
         } else {
             writer = try await outside.ownFiles.makeWriter(returning: body.id)
         }
@@ -74,23 +84,42 @@ extension OutsideMover {
                 try await writer.write(bytes)
                 bytes = try await piece(of: body, at: offset, from: source)
             }
-            _ = try await writer.finish()
-            attempt.copied(to: reserved)
-            guard case .readBack(let copy) = attempt.step else { return }
-            let reader = outside.makeReader(of: copy)
-            offset = 0
-            while offset < body.length { offset += UInt64(try await piece(of: body, at: offset, from: reader).readableBytes) }
-            attempt.verified()
-            // The entry gives up the source. Small bodies that move within a second share one look at the rules.
-            try await outside.store(named: copy.store).requireSuitableBucket(ageMax: .seconds(1))
-            var failures: [BodyID: EngineError] = [:]
-            attempt = await propose([attempt], &failures).first ?? attempt
-            if let failure = failures[body.id] { throw failure }
+            let receipt = try await writer.finish()
+            written = receipt.body
+            attempt.copied(to: reserved, as: receipt)
+            if case .readBack(let copy) = attempt.step {
+                let reader = outside.makeReader(of: copy)
+                offset = 0
+                while offset < body.length {
+                    offset += UInt64(try await piece(of: written, at: offset, from: reader).readableBytes)
+                }
+                attempt.verified()
+                // The entry gives up the source. Small bodies that move within a second share one look at the rules.
+                try await outside.store(named: copy.store).requireSuitableBucket(ageMax: .seconds(1))
+                var failures: [BodyID: EngineError] = [:]
+                attempt = await propose([attempt], &failures).first ?? attempt
+                if let failure = failures[body.id] { throw failure }
+            }
         } catch {
-            if case .readBack(let copy) = attempt.step { unread.withLock { $0[copy.store] = (body, copy, .now) } }
+            if case .readBack(let copy) = attempt.step {
+                unread.withLock { [written] in $0[copy.store] = (written, copy, .now) }
+            }
             // This is safe after an unknown outcome too, because it leaves a copy alone that the state has named.
             await writer.abort()
             throw error
+        }
+        guard case .replace(let request) = attempt.step else { return }
+        // As for a client's put, the engine discards the new body if the write fails for certain.
+        try await engine.writeUntilCancelled(request)
+        attempt.applied(reply: 0)
+        count(body)
+    }
+
+    private func count(_ moved: StoredBody) {
+        WorkerContext.current?.advance(by: moved.length)
+        counted.withLock {
+            $0.movedCount += 1
+            $0.movedByteCount += moved.length
         }
     }
 
@@ -134,12 +163,7 @@ extension OutsideMover {
             case .success(let reply):
                 attempt.applied(reply: OutsideChange.unwrap(reply))
                 advanced.append(attempt)
-                guard attempt.step == .done else { continue }
-                WorkerContext.current?.advance(by: attempt.move.body.length)
-                counted.withLock {
-                    $0.movedCount += 1
-                    $0.movedByteCount += attempt.move.body.length
-                }
+                if attempt.step == .done { count(attempt.move.body) }
             }
         }
         return advanced

@@ -68,7 +68,7 @@ package final class OutsideMover: Sendable {
     private func runLanes(_ context: WorkerContext) async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.advanceJobs(context) }
-            var cursor: BodyID?
+            var cursor: BodyMove?
             // The queue empties before its last move is counted, so lanes end by themselves.
             while hasWork || lanes.withLock({ !$0.isEmpty }) && context.isActive {
                 let begin = clock.now
@@ -79,7 +79,7 @@ package final class OutsideMover: Sendable {
                     lanes.withLock { $0[route] = (0, nil) }
                     group.addTask { await self.drain(route, context) }
                 }
-                cursor = page?.last?.move.body.id
+                cursor = page?.last?.move
                 try? await clock.sleep(for: cursor == nil ? Self.pause : restTime(since: begin, times: Self.searchRest))
             }
             group.cancelAll()

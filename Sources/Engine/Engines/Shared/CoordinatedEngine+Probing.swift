@@ -90,12 +90,11 @@ extension CoordinatedEngine {
     }
 
     package func sharableBodies(
-        of source: SharedSource, part: UInt16?, for copy: NewBody
+        of source: SharedSource, part: UInt16?, into bucket: String
     ) async throws(EngineError) -> [StoredBody] {
         guard runs(.sharedCopies) else { return [] }
-        let store = copy.storageClass.flatMap(outside.storeName(ofClass:))
         let found = try await read(.eventual) { reader throws(MetadataReadError) -> [StoredBody] in
-            try reader.metadata.sharableBodies(of: source, part: part, into: copy.bucket, store: store)
+            try reader.metadata.sharableBodies(of: source, part: part, into: bucket)
         }
         let probes = Probe.all(for: nil, [Replacement.Needs(bodies: found)], makeBodyReader(for: .backup))
         // Copying the bytes reports what is wrong with them.

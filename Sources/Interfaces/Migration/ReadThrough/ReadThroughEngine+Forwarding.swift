@@ -75,8 +75,8 @@ extension ReadThroughEngine {
 
     /// An object that is still at the source has no revision, so `base` finds nothing to share.
     package func sharableBodies(
-        of source: SharedSource, part: UInt16?, for copy: NewBody
-    ) async throws(EngineError) -> [StoredBody] { try await base.sharableBodies(of: source, part: part, for: copy) }
+        of source: SharedSource, part: UInt16?, into bucket: String
+    ) async throws(EngineError) -> [StoredBody] { try await base.sharableBodies(of: source, part: part, into: bucket) }
 
     package func mustWait(toRead options: ReadOptions) throws(EngineError) -> Bool { try base.mustWait(toRead: options) }
 

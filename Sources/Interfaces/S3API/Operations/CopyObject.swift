@@ -164,7 +164,8 @@ extension S3Operations {
                 encryption = try await objects.sharedEncryption(old, as: wanted)
             }
             if encryption == nil, info.isEncrypted || description.protection?.encryption != nil { throw S3Error.notSharable }
-            return description.request(sharing: found.source, checksum: checksum, encryption: encryption)
+            return description.request(
+                sharing: found.source, partCount: info.etag.partCount, checksum: checksum, encryption: encryption)
         }
         guard var written else { return nil }
         CopyMethod.shared.count(info.size)

@@ -24,12 +24,12 @@ extension S3Operations {
     ) async throws(S3Error) -> (source: SharedSource, bodies: [StoredBody])? {
         guard info.size > VersionBody.inlineByteCountMax else { return nil }
         let source = SharedSource(
-            bucket: reading.bucket, key: try reading.objectKey(), versionID: info.versionID, revision: info.revision)
-        let copy = NewBody(bucket: request.bucket, storageClass: storageClass)
+            bucket: reading.bucket, key: try reading.objectKey(), versionID: info.versionID, revision: info.revision,
+            copyStore: storageClass.flatMap(engine.outsideStore(ofClass:)))
         let bodies = try await objects.inTurn(of: request.identity, bucket: request.bucket) {
             () async throws(S3Error) -> [StoredBody] in
             try await request.answering { () async throws(EngineError) in
-                try await engine.sharableBodies(of: source, part: part, for: copy)
+                try await engine.sharableBodies(of: source, part: part, into: request.bucket)
             }
         }
         return bodies.isEmpty ? nil : (source, bodies)

@@ -35,7 +35,7 @@ package struct MoveLane: Sendable {
     package private(set) var isFinished = false
     /// How long to wait before the next batch.
     package private(set) var restMilliseconds: UInt64 = 0
-    private var cursor: BodyID?
+    private var cursor: BodyMove?
     private var lap = 0
     private var lapHasMoves = false
     /// Grows with success, so that an outage costs one attempt for each pause.
@@ -55,7 +55,7 @@ package struct MoveLane: Sendable {
         var (batch, byteCount) = ([BodyMove](), UInt64(0))
         for (move, route) in page {
             guard batch.count < batchCount, byteCount < Self.batchByteCountMax else { break }
-            cursor = move.body.id
+            cursor = move
             guard route == self.route else { continue }
             lapHasMoves = true
             retries[move.body.id]?.lap = lap
@@ -81,7 +81,7 @@ package struct MoveLane: Sendable {
             let delay = min(limit, 2 * (earlier?.delay ?? 500))
             retries[move.body.id] = Retry(delay: delay, notBefore: now + delay, lap: lap)
         }
-        if failures.values.count(where: { $0.code != .corruption }) == batch.count {
+        if batch.allSatisfy({ (failures[$0.body.id]?.code ?? .corruption) != .corruption }) {
             batchCount = 1
             pause = min(max(2 * pause, Self.pauseMilliseconds.lowerBound), Self.pauseMilliseconds.upperBound)
         } else {
@@ -93,9 +93,9 @@ package struct MoveLane: Sendable {
 
 extension MetadataReader {
     /// A page of the move queue, which is empty only at the end.
-    package func routedMoves(after id: BodyID?) throws(MetadataReadError) -> [(move: BodyMove, route: MoveLane.Route)] {
+    package func routedMoves(after last: BodyMove?) throws(MetadataReadError) -> [(move: BodyMove, route: MoveLane.Route)] {
         var page: [(move: BodyMove, route: MoveLane.Route)] = []
-        for move in try moves(after: id, countMax: 512) {
+        for move in try moves(after: last, countMax: 512) {
             page.append((move, MoveLane.Route(from: try bodyReference(move.body.id)?.copy?.store, to: move.target.store)))
         }
         return page

@@ -63,6 +63,7 @@ package enum OperationType: UInt8, Sendable, CaseIterable {
     case fenceSessionCall = 59
     case shareObject = 60
     case sharePart = 61
+    case replaceBody = 62
 
     /// It changes nothing, and its reply says nothing.
     package var isCheck: Bool { self == .checkObject || self == .checkEmpty }
@@ -117,6 +118,7 @@ package enum MetadataChange: Hashable, Sendable {
     indirect case setAttributes(SetObjectAttributes)
     indirect case shareObject(ShareObject)
     indirect case sharePart(SharePart)
+    indirect case replaceBody(ReplaceBody)
 }
 
 extension MetadataChange {
@@ -168,6 +170,7 @@ extension MetadataChange {
         case .setAttributes(let request): visitor.visit(request)
         case .shareObject(let request): visitor.visit(request)
         case .sharePart(let request): visitor.visit(request)
+        case .replaceBody(let request): visitor.visit(request)
         }
     }
 
@@ -219,6 +222,7 @@ extension MetadataChange {
         case .setAttributes: try SetObjectAttributes(from: &decoder).change
         case .shareObject: try ShareObject(from: &decoder).change
         case .sharePart: try SharePart(from: &decoder).change
+        case .replaceBody: try ReplaceBody(from: &decoder).change
         case .batchOps, .transaction: throw DecodingError("a batch is nested in a batch")
         }
     }

@@ -56,7 +56,21 @@ extension RenameObject {
 
 extension UpdateObjectMetadata { var cost: OperationCost { .edit } }
 extension SetObjectAttributes { var cost: OperationCost { .version + .lookup + .inlineBody } }
-extension ShareObject { var cost: OperationCost { .version * 2 + .inlineBody * 2 } }
+
+extension ShareObject {
+    var cost: OperationCost {
+        let whole: OperationCost = .version * 2 + .inlineBody * 2
+        return whole + OperationCost.part * Int(partCount)
+    }
+}
+
+extension ReplaceBody {
+    var cost: OperationCost {
+        let manifest: OperationCost = .partList * 2
+        return manifest + .version
+    }
+}
+
 extension SetObjectTagging { var cost: OperationCost { .edit } }
 extension SetObjectACL { var cost: OperationCost { .edit } }
 extension SetObjectLock { var cost: OperationCost { .edit } }

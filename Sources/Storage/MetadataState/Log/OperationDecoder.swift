@@ -369,7 +369,7 @@ struct OperationDecoder: ~Escapable {
     }
 
     @inline(__always)
-    private mutating func readOptionalText() throws(DecodingError) -> String? {
+    mutating func readOptionalText() throws(DecodingError) -> String? {
         try readPresence() ? try readText() : nil
     }
 }

@@ -109,6 +109,7 @@ extension MetadataChange {
             switch self {
             case .putObject(let request): request.body
             case .putPart(let request): request.body
+            case .replaceBody(let request): request.body
             default: nil
             }
         guard case .stored(let body, let holders)? = content else { return storedBody.map { BodyReceipt($0) } }

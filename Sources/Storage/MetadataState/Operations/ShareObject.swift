@@ -6,9 +6,12 @@ package struct SharedSource: Hashable, Sendable {
     package var key: ObjectKey
     package var versionID: ObjectVersionID
     package var revision: UInt64
+    /// The outside store of the copy's storage class. Nil: the bodies must be in the place of the copy's bucket.
+    package var copyStore: String?
 
-    package init(bucket: String, key: ObjectKey, versionID: ObjectVersionID, revision: UInt64) {
+    package init(bucket: String, key: ObjectKey, versionID: ObjectVersionID, revision: UInt64, copyStore: String? = nil) {
         (self.bucket, self.key, self.versionID, self.revision) = (bucket, key, versionID, revision)
+        self.copyStore = copyStore
     }
 
     func encode(to encoder: inout OperationEncoder) {
@@ -16,18 +19,23 @@ package struct SharedSource: Hashable, Sendable {
         encoder.write(key)
         encoder.write(Optional(versionID))
         encoder.writeInteger(revision)
+        encoder.write(copyStore)
     }
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         let (bucket, key) = try (decoder.readText(), decoder.readKey())
         guard let versionID = try decoder.readVersionID() else { throw DecodingError("a copy names no version") }
-        self.init(bucket: bucket, key: key, versionID: versionID, revision: try decoder.readUInt64())
+        self.init(
+            bucket: bucket, key: key, versionID: versionID, revision: try decoder.readUInt64(),
+            copyStore: try decoder.readOptionalText())
     }
 }
 
 /// A put that takes its content, with size, parts and entity tag, from a version in a bucket of the same account.
 package struct ShareObject: Hashable, Sendable {
     package var source: SharedSource
+    /// At least that of the source. It declares the cost, which S3's limit of 5 GiB keeps at 1,024 parts.
+    package var partCount: UInt16
     package var bucket: BucketReference
     package var key: ObjectKey
     package var checksum: ObjectChecksum?
@@ -38,11 +46,12 @@ package struct ShareObject: Hashable, Sendable {
     package var protection: ObjectProtection?
 
     package init(
-        _ source: SharedSource, bucket: BucketReference, key: ObjectKey, checksum: ObjectChecksum? = nil,
+        _ source: SharedSource, partCount: UInt16 = 0, bucket: BucketReference, key: ObjectKey, checksum: ObjectChecksum? = nil,
         attributes: StoredAttributes = StoredAttributes(), owner: Owner, conditions: WriteConditions = WriteConditions(),
         protection: ObjectProtection? = nil
     ) {
         self.source = source
+        self.partCount = partCount
         self.bucket = bucket
         self.key = key
         self.checksum = checksum
@@ -65,6 +74,7 @@ extension ShareObject: LoggedRequest {
 
     func encode(to encoder: inout OperationEncoder) {
         source.encode(to: &encoder)
+        encoder.writeInteger(partCount)
         encoder.write(bucket)
         encoder.write(key)
         encoder.write(checksum)
@@ -76,7 +86,7 @@ extension ShareObject: LoggedRequest {
 
     init(from decoder: inout OperationDecoder) throws(DecodingError) {
         try self.init(
-            SharedSource(from: &decoder), bucket: decoder.readBucket(), key: decoder.readKey(),
+            SharedSource(from: &decoder), partCount: decoder.readUInt16(), bucket: decoder.readBucket(), key: decoder.readKey(),
             checksum: decoder.readChecksum(), attributes: decoder.readAttributes(), owner: decoder.readOwner(),
             conditions: decoder.readConditions(), protection: decoder.readOptionalRecord())
     }

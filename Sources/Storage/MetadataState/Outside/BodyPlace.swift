@@ -76,15 +76,46 @@ package struct MoveJob: FieldRecord {
     }
 }
 
+/// One of the records that a body's reference counts.
+package enum BodyUser: FieldRecord {
+    /// A version without parts, by its key in `objects`.
+    case version(key: [UInt8])
+    /// A part of an upload, a manifest or a list. A completion keeps the id, and so does a move into a list.
+    case part(UploadID, number: UInt16)
+
+    package func append(to bytes: inout [UInt8]) {
+        switch self {
+        case .version(let key):
+            bytes.appendFlag(false)
+            bytes.appendField(key)
+        case .part(let upload, let number):
+            bytes.appendFlag(true)
+            upload.position.append(to: &bytes)
+            bytes.appendLittleEndian(number)
+        }
+    }
+
+    package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
+        if try reader.readFlag(bytes) {
+            let upload = UploadID(position: try CommitPosition(&reader, bytes))
+            self = .part(upload, number: try reader.readUInt16(bytes))
+        } else {
+            self = .version(key: try reader.readField(bytes))
+        }
+    }
+}
+
 /// An entry of the move queue. The body is referenced, and has not reached its target.
 package struct BodyMove: FieldRecord {
     package var body: StoredBody
     package var target: BodyPlace
     /// The index of the last `OutsideChange.beginReturn`; 0 before the first.
     package var returnIndex: UInt64
+    /// If set, the body stays where it is, and this user gets a new one in the target (`ReplaceBody`). It is stored only if it is set.
+    package var user: BodyUser?
 
-    package init(body: StoredBody, target: BodyPlace, returnIndex: UInt64 = 0) {
-        (self.body, self.target, self.returnIndex) = (body, target, returnIndex)
+    package init(body: StoredBody, target: BodyPlace, returnIndex: UInt64 = 0, user: BodyUser? = nil) {
+        (self.body, self.target, self.returnIndex, self.user) = (body, target, returnIndex, user)
     }
 
     package func append(to bytes: inout [UInt8]) {
@@ -92,11 +123,13 @@ package struct BodyMove: FieldRecord {
         bytes.appendLittleEndian(body.length)
         target.append(to: &bytes)
         bytes.appendLittleEndian(returnIndex)
+        user?.append(to: &bytes)
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
         body = try StoredBody(id: reader.readBodyID(bytes), length: reader.readUInt64(bytes))
         target = try BodyPlace(&reader, bytes)
         returnIndex = try reader.readUInt64(bytes)
+        if reader.offset < bytes.byteCount { user = try BodyUser(&reader, bytes) }
     }
 }

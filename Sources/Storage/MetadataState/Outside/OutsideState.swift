@@ -12,6 +12,8 @@ package struct OutsideState: FieldRecord {
     package var returns = BodyCount()
     /// Of buckets, and of part tasks.
     package var jobCount: UInt64 = 0
+    /// How often a manifest has changed without its version's record, which `PartCache` must notice. It is stored only if it is not 0.
+    var replacedPartCount: UInt64 = 0
 
     package init(lineage: OutsideID) { lineages = OutsideLineages(own: lineage) }
 
@@ -34,6 +36,7 @@ package struct OutsideState: FieldRecord {
         defaultPlace.append(to: &bytes)
         returns.append(to: &bytes)
         bytes.appendLittleEndian(jobCount)
+        if replacedPartCount != 0 { bytes.appendLittleEndian(replacedPartCount) }
     }
 
     package init(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) {
@@ -42,6 +45,9 @@ package struct OutsideState: FieldRecord {
         defaultPlace = try BodyPlace(&reader, bytes)
         returns = try BodyCount(&reader, bytes)
         jobCount = try reader.readUInt64(bytes)
+        guard reader.offset < bytes.byteCount else { return }
+        replacedPartCount = try reader.readUInt64(bytes)
+        guard replacedPartCount != 0 else { throw RecordDamage("OutsideState", "its count of replaced parts is 0") }
     }
 }
 

@@ -38,13 +38,17 @@ package struct EngineReader {
         if version.hasManyParts {
             content.bodySet = BodySet(content.storedBodies)
             view.parts.insert(
-                PartCache.Entry(record: version.record, parts: info.parts, content: content), at: version.storeKey)
+                PartCache.Entry(
+                    record: version.record, replacedPartCount: replacedPartCount, parts: info.parts, content: content),
+                at: version.storeKey)
         }
         return (info, content)
     }
 
+    private var replacedPartCount: UInt64 { view.outside?.replacedPartCount ?? 0 }
+
     private func cached(_ version: FoundVersion, in bucket: BucketRecord) -> (info: ObjectInfo, content: ObjectContent)? {
-        guard let entry = view.parts.entry(of: version) else { return nil }
+        guard let entry = view.parts.entry(of: version), entry.replacedPartCount == replacedPartCount else { return nil }
         var info = metadata.info(version, manifest: nil, in: bucket)
         info.parts = entry.parts
         return (info, entry.content)

@@ -101,12 +101,13 @@ extension MetadataReader {
         return try outsideState()?.defaultPlace ?? .local
     }
 
-    package func move(of id: BodyID) throws(MetadataReadError) -> BodyMove? {
-        try record(KeySchema.move(of: id), in: KeySchema.system, BodyMove.decode)
+    package func move(of id: BodyID, for user: BodyUser? = nil) throws(MetadataReadError) -> BodyMove? {
+        try record(KeySchema.move(of: id, for: user), in: KeySchema.system, BodyMove.decode)
     }
 
-    package func moves(after id: BodyID?, countMax: Int) throws(MetadataReadError) -> [BodyMove] {
-        try page(behind: KeySchema.movePrefix, after: id.map(KeySchema.move), countMax: countMax)
+    package func moves(after last: BodyMove?, countMax: Int) throws(MetadataReadError) -> [BodyMove] {
+        try page(
+            behind: KeySchema.movePrefix, after: last.map { KeySchema.move(of: $0.body.id, for: $0.user) }, countMax: countMax)
     }
 
     private func page<Record: FieldRecord>(

@@ -11,7 +11,9 @@ extension KeySchema {
     package static let claimPrefix = Array("outside/claim/".utf8)
 
     package static func placement(of bucket: BucketID) -> [UInt8] { numbered(placementPrefix, bucket.value) }
-    package static func move(of id: BodyID) -> [UInt8] { movePrefix + body(id) }
+    package static func move(of id: BodyID, for user: BodyUser? = nil) -> [UInt8] {
+        movePrefix + body(id) + (user?.encode() ?? [])
+    }
 
     package static func record(of copy: OutsideCopy, behind prefix: [UInt8] = copyPrefix) -> [UInt8] {
         numbered(numbered(prefix + body(copy.body), copy.birth), copy.nonce)

@@ -178,6 +178,8 @@ package struct BodyReference: Hashable, Sendable {
     package var isLocal = true
     /// If the body is local as well, it is moving back, and only the copy is certain to exist.
     package var copy: OutsideCopy?
+    /// A copy has shared it, so its users move separately. It is cleared when only one is left.
+    package var isCopied = false
 
     package init(_ owner: Owner, length: UInt64) {
         self.owner = owner
@@ -196,6 +198,7 @@ package struct BodyReference: Hashable, Sendable {
     package static let versionCode: UInt8 = 0
     package static let partCode: UInt8 = 1
     package static let versionsCode: UInt8 = 2
+    package static let copiesCode: UInt8 = 3
 
     package func encode() -> [UInt8] {
         var bytes: [UInt8] = [Self.layoutVersion]
@@ -213,7 +216,7 @@ package struct BodyReference: Hashable, Sendable {
             bytes.append(Self.partCode)
             key = partKey
         case .versions(let count):
-            bytes.append(Self.versionsCode)
+            bytes.append(isCopied ? Self.copiesCode : Self.versionsCode)
             bytes.appendLittleEndian(length)
             bytes.appendLittleEndian(count)
             return bytes
@@ -237,11 +240,13 @@ package struct BodyReference: Hashable, Sendable {
     private static func readOwner(_ reader: inout RecordReader, _ bytes: RawSpan) throws(RecordDamage) -> BodyReference {
         let code = try reader.readUInt8(bytes)
         let length = try reader.readUInt64(bytes)
-        if code == versionsCode {
+        if code == versionsCode || code == copiesCode {
             let count = try reader.readUInt64(bytes)
             try reader.expectEnd(bytes)
             guard count > 0 else { throw RecordDamage("BodyReference", "nothing refers to the body") }
-            return BodyReference(.versions(count: count), length: length)
+            var reference = BodyReference(.versions(count: count), length: length)
+            reference.isCopied = code == copiesCode
+            return reference
         }
         let key = try reader.readBytes(bytes.byteCount - reader.offset, bytes)
         switch code {

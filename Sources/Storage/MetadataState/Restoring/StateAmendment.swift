@@ -11,7 +11,7 @@ package enum StateAmendment: Sendable {
     /// The copy must not be live.
     case forgetCopy(OutsideCopy)
     /// The body must be local.
-    case cancelMove(BodyID)
+    case cancelMove(BodyID, for: BodyUser? = nil)
     /// Whatever is placed in the store becomes local. No copy, move or part task may name it any more.
     case forgetStore(String)
     /// Implies `finishPartTasks`.
@@ -97,7 +97,7 @@ extension MetadataStateMachine {
                 try relocate(copy.body, to: nil, &writer)
                 if !isQueued { _ = try enqueue(copy.body, to: .store(copy.store), &writer, &effects) }
             case .forgetCopy(let copy): try replaceRecord(of: copy, with: nil, &writer)
-            case .cancelMove(let id): try setMove(nil, of: id, &writer)
+            case .cancelMove(let id, let user): try setMove(nil, of: id, for: user, &writer)
             case .forgetStore(let name): try forgetStore(name, &writer)
             case .rewrap(let request):
                 try startMeter(in: request.bucket.name, &writer)

@@ -46,6 +46,7 @@ extension MetadataStateMachine {
         var copying = context
         copying.cause?.means = .copy
         let versionID = try place(&record, content, over: state, copying, &writer, &effects)
+        try passOnMoves(of: object, to: state, content, context, &writer)
         return .put(Self.result(record, versionID, bucket))
     }
 }

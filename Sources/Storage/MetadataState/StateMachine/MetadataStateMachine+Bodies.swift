@@ -43,21 +43,29 @@ extension MetadataStateMachine {
     }
 
     /// One more version or part needs a body.
-    func share(_ id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
+    func share(_ id: BodyID, asCopy: Bool = false, _ writer: inout DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop)
+    {
         try updateReference(id, &writer) { reference in
             var count: UInt64 = 1
             if case .versions(let known) = reference.owner { count = known }
             reference.owner = .versions(count: count + 1)
+            if asCopy { reference.isCopied = true }
         }
     }
 
     /// A version or a part no longer needs a body. Other versions may.
     mutating func removeReference(
-        to id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+        to id: BodyID, from user: BodyUser, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
+        if hasMoves { try setMove(nil, of: id, for: user, &writer) }
         let stored = try requireReference(id, writer)
         if case .versions(let count) = stored.record.owner, count > 1 {
-            try updateReference(id, &writer) { $0.owner = .versions(count: count - 1) }
+            try updateReference(id, &writer) {
+                $0.owner = .versions(count: count - 1)
+                if count == 2 { $0.isCopied = false }
+            }
             return
         }
         writer.delete(KeySchema.body(id), in: KeySchema.bodies, removing: stored.contribution)

@@ -81,9 +81,9 @@ extension MetadataStateMachine {
         _ key: [UInt8], _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         guard let part = try writer.read(key, in: KeySchema.parts, PartRecord.decode),
-            case .stored(let id) = part.record.location
+            case .stored(let id) = part.record.location, let (upload, number) = unsafe KeySchema.part(in: key.span.bytes)
         else { throw .damaged("PartRecord", "it cannot be read again") }
-        try removeReference(to: id, &writer, &effects)
+        try removeReference(to: id, from: .part(upload, number: number), &writer, &effects)
         writer.delete(key, in: KeySchema.parts, removing: part.contribution)
     }
 }

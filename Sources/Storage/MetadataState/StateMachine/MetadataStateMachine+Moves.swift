@@ -7,7 +7,7 @@ extension MetadataStateMachine {
         of version: StoredVersion, in bucket: BucketView, for move: MoveJob, as kind: PartTask.Kind, _ context: ChangeContext,
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
-        if let id = version.bodyID { _ = try enqueue(id, for: move, &writer, &effects) }
+        if let id = version.bodyID { _ = try enqueue(id, of: .version(key: version.key), for: move, &writer, &effects) }
         guard version.head.flags.hasStoredParts else { return }
         if let link = try linkIfCostly(version, in: bucket, &writer) {
             _ = try setCounted(PartTask?.none, for: KeySchema.partTask(PartTask.ID(.joinJob, link.list)), &writer)
@@ -15,8 +15,34 @@ extension MetadataStateMachine {
             task.move = MoveJob(target: move.target, source: move.source)
             return try start(task, partCount: Int(version.head.etag.partCount), context, &writer, &effects)
         }
-        for part in try loadManifest(at: version.key, writer).parts {
-            if let id = part.record.storedBodyID { _ = try enqueue(id, for: move, &writer, &effects) }
+        let manifest = try loadManifest(at: version.key, writer)
+        for part in manifest.parts {
+            guard let id = part.record.storedBodyID else { continue }
+            _ = try enqueue(id, of: .part(manifest.upload, number: part.number), for: move, &writer, &effects)
+        }
+    }
+
+    /// For the version that has just been placed with the same bodies. A list keeps its id, and so its moves.
+    mutating func passOnMoves(
+        of version: StoredVersion, to state: KeyState, _ content: NewContent, _ context: ChangeContext,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        guard hasMoves else { return }
+        var heirs: [(id: BodyID, old: BodyUser, new: BodyUser)] = []
+        if let id = version.bodyID {
+            let key = state.unversionedKey ?? KeySchema.version(state.bucket.id, state.objectKey, context.position)
+            heirs.append((id, .version(key: version.key), .version(key: key)))
+        } else if content.link == nil, let manifest = content.manifest {
+            let old = try storedManifest(at: version.key, writer).record.upload
+            for part in manifest.parts {
+                guard let id = part.record.storedBodyID else { continue }
+                heirs.append((id, .part(old, number: part.number), .part(manifest.upload, number: part.number)))
+            }
+        }
+        for heir in heirs {
+            guard var move = try queuedMove(of: heir.id, for: heir.old, writer) else { continue }
+            move.user = heir.new
+            try setMove(move, of: heir.id, for: heir.new, &writer)
         }
     }
 
@@ -79,6 +105,60 @@ extension MetadataStateMachine {
         try setMove(nil, of: id, &writer)
     }
 
+    /// The version keeps its revision, because no client can see the difference.
+    @inline(never)
+    mutating func replaceBody(
+        _ request: ReplaceBody, _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
+    ) throws(ApplyStop) -> MetadataReply {
+        let (old, new, user) = (request.old, request.new, request.user)
+        try requireUnreferenced(request.body, writer)
+        let store: String? = new.id.isBornOutside ? try reservation(ofNew: new.id, writer)?.copy.store : nil
+        guard let move = try queuedMove(of: old, for: user, writer), move.target.store == store, move.body.length == new.length
+        else { throw .refused(.changedMove) }
+        var owner = BodyReference.Owner.versions(count: 1)
+        switch user {
+        case .version(let key):
+            guard let stored = try writer.read(key, in: KeySchema.objects, VersionRecord.decode), stored.record.bodyID == old
+            else { throw .damaged("BodyMove", "its version does not use the body") }
+            var record = stored.record
+            record.bodyID = new.id
+            if coordination != nil, record.revision == 0 { record.revision = stored.contribution.legacyRevision }
+            writer.put(record.encode(), for: key, in: KeySchema.objects, replacing: stored.contribution)
+            owner = .version(key: key)
+        case .part(let upload, let number): try replace(old, by: new.id, inPart: number, of: upload, &writer)
+        }
+        try addReference(to: new, from: owner, &writer, &effects)
+        try removeReference(to: old, from: user, &writer, &effects)
+        return .done
+    }
+
+    /// A manifest comes first, because the records of its parts can linger until their task removes them.
+    private mutating func replace(
+        _ old: BodyID, by new: BodyID, inPart number: UInt16, of upload: UploadID,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        var manifestKey: [UInt8]? = KeySchema.manifest(ofList: upload)
+        if try !writer.contains(KeySchema.partList(upload), in: KeySchema.system) {
+            manifestKey = try writer.read(KeySchema.completed(upload), in: KeySchema.system, CompletedRecord.decode)?.record
+                .versionKey
+        }
+        if let manifestKey, let stored = try writer.read(manifestKey, in: KeySchema.manifests, ManifestRecord.decode),
+            let index = stored.record.parts.firstIndex(where: { $0.number == number && $0.record.storedBodyID == old })
+        {
+            var manifest = stored.record
+            manifest.parts[index].record.location = .stored(new)
+            writer.put(manifest.encode(), for: manifestKey, in: KeySchema.manifests, replacing: stored.contribution)
+            outside?.replacedPartCount &+= 1
+            return
+        }
+        let key = KeySchema.part(upload, number)
+        guard let stored = try writer.read(key, in: KeySchema.parts, PartRecord.decode), stored.record.storedBodyID == old
+        else { throw .damaged("BodyMove", "its part does not use the body") }
+        var record = stored.record
+        record.location = .stored(new)
+        writer.put(record.encode(), for: key, in: KeySchema.parts, replacing: stored.contribution)
+    }
+
     /// A snapshot file has no bytes of a body that is halfway back, so its return starts over.
     mutating func restartReturns(_ writer: inout DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) {
         var begun: [StoredBody] = []
@@ -96,8 +176,12 @@ extension MetadataStateMachine {
 
     // MARK: Records
 
-    func queuedMove(of id: BodyID, _ writer: DigestingTransaction<some KeyValueTransaction>) throws(ApplyStop) -> BodyMove? {
-        try writer.record(KeySchema.move(of: id))
+    var hasMoves: Bool { outside?.moves.count ?? 0 > 0 }
+
+    func queuedMove(of id: BodyID, for user: BodyUser? = nil, _ writer: DigestingTransaction<some KeyValueTransaction>)
+        throws(ApplyStop) -> BodyMove?
+    {
+        try writer.record(KeySchema.move(of: id, for: user))
     }
 
     func requireMove(
@@ -110,9 +194,10 @@ extension MetadataStateMachine {
     /// - Returns: the entry that it replaces.
     @discardableResult
     mutating func setMove(
-        _ move: BodyMove?, of id: BodyID, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+        _ move: BodyMove?, of id: BodyID, for user: BodyUser? = nil,
+        _ writer: inout DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) -> BodyMove? {
-        try setCounted(move, for: KeySchema.move(of: id), &writer)
+        try setCounted(move, for: KeySchema.move(of: id, for: user), &writer)
     }
 }
 

@@ -142,7 +142,7 @@ extension MetadataStateMachine {
             if source == nil {
                 try addReference(to: stored, from: .part(key: key), &writer, &effects)
             } else {
-                try share(stored.id, &writer)
+                try share(stored.id, asCopy: true, &writer)
             }
         }
         try charge(bucket, bytes: size &- oldSize, objects: 0, weight: record.weight - (old?.record.weight ?? 0), &writer)
@@ -196,7 +196,7 @@ extension MetadataStateMachine {
         case .empty: break
         case .inline: writer.deleteInline(inlineKey)
         case .stored(let id):
-            try removeReference(to: id, &writer, &effects)
+            try removeReference(to: id, from: .part(upload, number: part.number), &writer, &effects)
         case .external:
             guard let description = try writer.readInline(inlineKey),
                 let key = unsafe KeySchema.objectKey(in: uploadKey.span.bytes)

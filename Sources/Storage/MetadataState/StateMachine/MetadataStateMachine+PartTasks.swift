@@ -96,7 +96,9 @@ extension MetadataStateMachine {
         for (index, part) in parts.enumerated() where part.number >= task.nextNumber {
             guard partAllowance > 0 else { return part.number }
             partAllowance -= 1
-            if let body = part.record.storedBodyID { try removeReference(to: body, &writer, &effects) }
+            if let body = part.record.storedBodyID {
+                try removeReference(to: body, from: .part(id, number: part.number), &writer, &effects)
+            }
             if descriptions.isEmpty { continue }
             try release((descriptions[index], part.record.size), of: objectKey, in: task.bucketView, context, &writer)
         }
@@ -118,7 +120,8 @@ extension MetadataStateMachine {
         for part in try loadList(task.id.subject, writer).record.parts where part.number >= task.nextNumber {
             guard partAllowance > 0 else { return part.number }
             partAllowance -= 1
-            if let body = part.record.storedBodyID { _ = try enqueue(body, for: move, &writer, &effects) }
+            guard let body = part.record.storedBodyID else { continue }
+            _ = try enqueue(body, of: .part(task.id.subject, number: part.number), for: move, &writer, &effects)
         }
         chargeReading(Int(list.partCount))
         return nil

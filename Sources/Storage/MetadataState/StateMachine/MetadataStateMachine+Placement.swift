@@ -44,8 +44,8 @@ extension MetadataStateMachine {
         else { return false }
         let (bodies, next, partNumber, earlier) = try page(of: job, in: bucket, writer)
         if bodies.isEmpty, let earlier { _ = try tidyParts(.run([earlier]), context, &writer, &effects) }
-        for id in bodies {
-            if let length = try enqueue(id, for: job, &writer, &effects) { job.queued.add(length) }
+        for (id, user) in bodies {
+            if let length = try enqueue(id, of: user, for: job, &writer, &effects) { job.queued.add(length) }
         }
         let isFinished = next == nil && job.hasPassedUploads
         (job.cursor, job.partNumber) = (next ?? [], partNumber)
@@ -68,16 +68,28 @@ extension MetadataStateMachine {
         try enqueueBodies(of: version, in: bucket, for: job, as: .joinJob, context, &writer, &effects)
     }
 
+    /// Queues a body for one of its users. - Returns: the body's length, or nil if it need not move.
     mutating func enqueue(
-        _ id: BodyID, for job: MoveJob, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
+        _ id: BodyID, of user: BodyUser, for job: MoveJob, _ writer: inout DigestingTransaction<some KeyValueTransaction>,
         _ effects: inout ApplyEffects
     ) throws(ApplyStop) -> UInt64? {
-        if let source = job.source, try requireReference(id, writer).record.copy?.store != source.store,
-            try queuedMove(of: id, writer)?.target != source
+        let reference = try requireReference(id, writer).record
+        if let source = job.source, reference.copy?.store != source.store,
+            try (queuedMove(of: id, for: user, writer) ?? queuedMove(of: id, writer))?.target != source
         {
             return nil
         }
-        return try enqueue(id, to: job.target, &writer, &effects)
+        guard reference.isCopied else {
+            if hasMoves { try setMove(nil, of: id, for: user, &writer) }
+            return try enqueue(id, to: job.target, &writer, &effects)
+        }
+        // Only a restore queues such a body for all of its users.
+        let bound: BodyPlace? = try queuedMove(of: id, writer)?.target
+        let isThere = bound.map { $0 == job.target } ?? (reference.copy?.store == job.target.store)
+        let move: BodyMove? =
+            isThere ? nil : BodyMove(body: StoredBody(id: id, length: reference.length), target: job.target, user: user)
+        try setMove(move, of: id, for: user, &writer)
+        return move?.body.length
     }
 
     /// A task that would undo the job's work on a list if it ran afterwards.
@@ -94,10 +106,10 @@ extension MetadataStateMachine {
     /// - Returns: in `earlier`, a task that must end before the job goes on.
     private func page(
         of job: MoveJob, in bucket: BucketID, _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> (bodies: [BodyID], next: [UInt8]?, partNumber: UInt16, earlier: PartTask.ID?) {
+    ) throws(ApplyStop) -> (bodies: [(BodyID, BodyUser)], next: [UInt8]?, partNumber: UInt16, earlier: PartTask.ID?) {
         let start = job.cursor.isEmpty ? KeySchema.lowerBound(bucket, prefix: []) : job.cursor
         let end = KeySchema.upperBound(bucket, prefix: [])
-        var bodies: [BodyID] = []
+        var bodies: [(BodyID, BodyUser)] = []
         var next: [UInt8]?
         var recordCount = 0
         func hasRoom(for key: [UInt8]) -> Bool {
@@ -106,14 +118,14 @@ extension MetadataStateMachine {
             return next == nil
         }
         var partNumber: UInt16 = 0
-        func add(_ parts: [ManifestRecord.Part], of key: [UInt8]) -> Bool {
+        func add(_ parts: [ManifestRecord.Part], _ upload: UploadID, of key: [UInt8]) -> Bool {
             let first = key == job.cursor ? job.partNumber : 0
             for part in parts where part.number >= first {
                 if rules.boundsWork, bodies.count >= Self.jobPageCountMax {
                     (next, partNumber) = (key, part.number)
                     return false
                 }
-                if let id = part.record.storedBodyID { bodies.append(id) }
+                if let id = part.record.storedBodyID { bodies.append((id, .part(upload, number: part.number))) }
             }
             return true
         }
@@ -121,13 +133,13 @@ extension MetadataStateMachine {
         if job.hasPassedUploads {
             try writer.scan(KeySchema.objects, from: start, to: end, VersionRecord.decode) { (key, stored) throws(ApplyStop) in
                 guard hasRoom(for: key) else { return false }
-                if let id = stored.record.bodyID { bodies.append(id) }
+                if let id = stored.record.bodyID { bodies.append((id, .version(key: key))) }
                 guard stored.record.flags.hasStoredParts else { return true }
                 switch try storedManifest(at: key, writer).record {
-                case .whole(let manifest): return add(manifest.parts, of: key)
+                case .whole(let manifest): return add(manifest.parts, manifest.upload, of: key)
                 case .link(let link):
                     earlier = try rival(of: job, for: link.list, writer)
-                    if earlier == nil { return add(try loadList(link.list, writer).record.parts, of: key) }
+                    if earlier == nil { return add(try loadList(link.list, writer).record.parts, link.list, of: key) }
                     next = key
                     return false
                 }
@@ -140,7 +152,7 @@ extension MetadataStateMachine {
                 }
                 let parts = try loadParts(of: upload, writer)
                 recordCount += parts.count
-                return add(parts.map { ManifestRecord.Part(number: $0.number, record: $0.record) }, of: key)
+                return add(parts.map { ManifestRecord.Part(number: $0.number, record: $0.record) }, upload, of: key)
             }
         }
         return (bodies, next, partNumber, earlier)

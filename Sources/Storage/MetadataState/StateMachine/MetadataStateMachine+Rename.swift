@@ -60,6 +60,7 @@ extension MetadataStateMachine {
         }
         defer { handedOverKey = nil }
         let versionID = try place(&record, content, over: destination, context, &writer, &effects)
+        try passOnMoves(of: object, to: destination, content, context, &writer)
         _ = try hide(source, owner: request.owner, context.next, &writer, &effects)
         return .put(Self.result(record, versionID, bucket))
     }

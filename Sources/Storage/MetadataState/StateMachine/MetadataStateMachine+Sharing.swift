@@ -17,6 +17,7 @@ extension MetadataStateMachine {
         try refuse(request.conditions.refusal(state.newest))
         let source = try find(request.source, for: bucket, isEncrypted: request.protection?.isEncrypted ?? false, writer)
         var record = source.record
+        guard record.etag.partCount <= request.partCount else { throw .refused(.noSuchVersion) }
         if bucket.controls.isUnderQuota {
             let bytes = try Int(record.size) - replacedSize(state, writer)
             try requireRoom(in: bucket, bytes: bytes, objects: state.object == nil ? 1 : 0, writer)
@@ -24,20 +25,12 @@ extension MetadataStateMachine {
         record.lease = 0
         if let lease = request.conditions.lease { record.lease = try attachable(lease, state, writer) }
 
-        let content = try adopt(contentOf: source.version, record, in: source.bucket, context, &writer)
+        let content = try adopt(copyOf: source.version, record, into: bucket, store: request.source.copyStore, context, &writer)
         record.flags.subtract([.isNull, .hasToken])
         (record.token, record.owner) = (nil, request.owner)
         (record.attributes, record.checksum) = (request.attributes, request.checksum)
         try protect(&record, as: request.protection, in: bucket, context, writer)
-        // `place` releases what it replaces before it counts the new version. If that is the source, its bodies must be held
-        // meanwhile. A list has counted the new version already.
-        var held: [BodyID] = []
-        if source.version.head.isNull, source.bucket.id == bucket.id, request.source.key == request.key, content.link == nil {
-            held = record.bodyID.map { [$0] } ?? content.manifest?.parts.compactMap(\.record.storedBodyID) ?? []
-        }
-        for id in held { try share(id, &writer) }
         let versionID = try place(&record, content, over: state, context, &writer, &effects)
-        for id in held { try removeReference(to: id, &writer, &effects) }
         return .put(Self.result(record, versionID, bucket))
     }
 
@@ -52,12 +45,27 @@ extension MetadataStateMachine {
                 == stored.length
         else { throw .refused(.noSuchVersion) }
         _ = try adopt(stored.id, nil, from: .version, writer)
+        try requireInPlace([stored.id], for: bucket, store: source.copyStore, writer)
+    }
+
+    /// The proposer has checked this too, but a move may have begun or ended since.
+    func requireInPlace(
+        _ ids: [BodyID], for bucket: BucketView, store: String?, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) {
+        guard let defaultPlace = outside?.defaultPlace else { return }
+        let placement: BucketPlacement? = try writer.record(KeySchema.placement(of: bucket.id))
+        let wanted: String? = store ?? (placement?.place ?? defaultPlace).store
+        for id in ids {
+            guard try requireReference(id, writer).record.copy?.store == wanted, try queuedMove(of: id, writer) == nil else {
+                throw .refused(.noSuchVersion)
+            }
+        }
     }
 
     private mutating func find(
         _ source: SharedSource, for target: BucketView, isEncrypted: Bool,
         _ writer: DigestingTransaction<some KeyValueTransaction>
-    ) throws(ApplyStop) -> (bucket: BucketView, version: StoredVersion, record: VersionRecord) {
+    ) throws(ApplyStop) -> (version: StoredVersion, record: VersionRecord) {
         guard let bucket = try loadBucket(source.bucket, writer)?.view, bucket.owner.utf8.elementsEqual(target.owner.utf8)
         else { throw .refused(.noSuchVersion) }
         let state = try keyState(bucket, source.key, writer)
@@ -66,6 +74,6 @@ extension MetadataStateMachine {
             let record = try writer.read(version.key, in: KeySchema.objects, VersionRecord.decode)?.record,
             (record.protection?.isEncrypted ?? false) == isEncrypted
         else { throw .refused(.noSuchVersion) }
-        return (bucket, version, record)
+        return (version, record)
     }
 }

@@ -222,7 +222,7 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) {
         if let id = record.bodyID {
             if content.sharesBodies {
-                try share(id, &writer)
+                if !content.isCounted { try share(id, &writer) }
             } else {
                 try addReference(to: StoredBody(id: id, length: record.storedSize), from: .version(key: key), &writer, &effects)
             }
@@ -239,7 +239,7 @@ extension MetadataStateMachine {
         writer.put(
             CompletedRecord(versionKey: key).encode(), for: KeySchema.completed(manifest.upload), in: KeySchema.system,
             replacing: nil)
-        for part in manifest.parts {
+        for part in manifest.parts where !content.isCounted {
             guard case .stored(let id) = part.record.location else { continue }
             if content.sharesBodies {
                 try share(id, &writer)
@@ -305,13 +305,14 @@ extension MetadataStateMachine {
         _ writer: inout DigestingTransaction<some KeyValueTransaction>, _ effects: inout ApplyEffects
     ) throws(ApplyStop) {
         if version.head.hasSeparateBytes, !keepsInline { writer.deleteInline(version.key) }
-        if let bodyID = version.bodyID { try removeReference(to: bodyID, &writer, &effects) }
+        if let bodyID = version.bodyID { try removeReference(to: bodyID, from: .version(key: version.key), &writer, &effects) }
         guard version.head.flags.contains(.hasManifest) else { return }
         guard let manifest = try writer.read(version.key, in: KeySchema.manifests, ManifestRecord.decode) else {
             throw .damaged("ManifestRecord", "a multipart object has none")
         }
         for part in manifest.record.parts {
-            if case .stored(let id) = part.record.location { try removeReference(to: id, &writer, &effects) }
+            guard case .stored(let id) = part.record.location else { continue }
+            try removeReference(to: id, from: .part(manifest.record.upload, number: part.number), &writer, &effects)
         }
         writer.delete(version.key, in: KeySchema.manifests, removing: manifest.contribution)
         writer.delete(

@@ -360,6 +360,7 @@ package struct MetadataStateMachine {
         case .setAttributes(let request): try setAttributes(request, context, &writer, &effects)
         case .shareObject(let request): try shareObject(request, context, &writer, &effects)
         case .sharePart(let request): try putPart(request.part, sharing: request.source, context, &writer, &effects)
+        case .replaceBody(let request): try replaceBody(request, &writer, &effects)
         case .trimChanges(let position): try trimChanges(before: position, context, &writer)
         case .setCursor(let request): try setCursor(request, &writer)
         case .abandonBodies(let ids): try abandonBodies(ids, context, &writer, &effects)

@@ -14,6 +14,8 @@ struct NewContent {
     fileprivate(set) var link: ManifestLink?
     /// Another version needs its stored bodies, too, at least for now.
     fileprivate(set) var sharesBodies = false
+    /// Their references count the new version already.
+    fileprivate(set) var isCounted = false
 
     init(inlineBytes: VersionBody? = nil) { self.inlineBytes = inlineBytes }
 }
@@ -55,15 +57,38 @@ extension MetadataStateMachine {
         } else if flags.contains(.hasManifest) {
             content.manifest = ManifestRecord(upload: upload, parts: try loadManifest(at: version.key, writer).parts)
         }
-        if let bytes = record.embedded {
-            content.inlineBytes = .inline(bytes)
-        } else if flags.contains(.hasInline) {
-            guard let bytes = try writer.readInline(version.key) else {
-                throw .damaged("VersionRecord", "its bytes are missing")
-            }
-            content.inlineBytes = .inline(ByteBuffer(bytes: bytes))
-        }
+        content.inlineBytes = try inlineBytes(of: version, record, writer)
         return content
+    }
+
+    /// The same for a copy, which gets a manifest or a list of its own, so that it can move alone. Its bodies are counted at once,
+    /// because `place` may release the source before it writes the copy.
+    mutating func adopt(
+        copyOf version: StoredVersion, _ record: borrowing VersionRecord, into bucket: BucketView, store: String?,
+        _ context: ChangeContext, _ writer: inout DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> NewContent {
+        var manifest: ManifestRecord? =
+            version.head.flags.contains(.hasManifest) ? try loadManifest(at: version.key, writer) : nil
+        manifest?.upload = UploadID(position: context.position)
+        var content = try adopt(version.bodyID, manifest, from: .version, writer)
+        let parts: [ManifestRecord.Part] = manifest?.parts ?? []
+        var ids: [BodyID] = parts.compactMap { $0.record.storedBodyID }
+        if let id = version.bodyID { ids.append(id) }
+        try requireInPlace(ids, for: bucket, store: store, writer)
+        for id in ids { try share(id, asCopy: true, &writer) }
+        content.isCounted = true
+        content.inlineBytes = try inlineBytes(of: version, record, writer)
+        if parts.count > PartLimits.unlistedCountMax { moveToList(&content, descriptions: nil, in: bucket, &writer) }
+        return content
+    }
+
+    private func inlineBytes(
+        of version: StoredVersion, _ record: borrowing VersionRecord, _ writer: DigestingTransaction<some KeyValueTransaction>
+    ) throws(ApplyStop) -> VersionBody? {
+        if let bytes = record.embedded { return .inline(bytes) }
+        guard version.head.flags.contains(.hasInline) else { return nil }
+        guard let bytes = try writer.readInline(version.key) else { throw .damaged("VersionRecord", "its bytes are missing") }
+        return .inline(ByteBuffer(bytes: bytes))
     }
 
     /// Puts the parts of a completed upload into a new list.

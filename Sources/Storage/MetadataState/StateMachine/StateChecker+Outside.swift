@@ -57,9 +57,9 @@ extension StateChecker {
         expectRegistered(move.target.store, key)
         let bodyKey = KeySchema.body(move.body.id)
         if move.returnIndex != 0 { ledger.stated(.returns, bodyKey) }
-        guard key == KeySchema.move(of: move.body.id),
+        guard key == KeySchema.move(of: move.body.id, for: move.user),
             let reference = try read(bodyKey, in: KeySchema.bodies, BodyReference.decode),
-            reference.length == move.body.length, reference.copy?.store != move.target.store
+            reference.length == move.body.length, move.user != nil || reference.copy?.store != move.target.store
         else { return report.add("system \(Self.hex(key)): the queued body is gone, or has reached its target") }
     }
 

@@ -105,6 +105,8 @@ struct ReferenceReplica {
             case .repeated, .sessionExpired, .beyondWindow: break
             }
         }
+        // A restore may move a body for all of its users.
+        if replacement != nil { sharing = SharingOracle() }
         var shared: [BodyID]?
         if case .change(.success)? = effects[entry.index]?.outcome { shared = sourceBodies }
         let state = snapshot

@@ -5,12 +5,15 @@ import MetadataState
 import Raft
 
 /// Invariant 68. The other invariants keep the files and outside copies of every body that has a reference. This one shows that a
-/// shared body has a reference for as long as any version or part uses it, without relying on the reference's count.
+/// shared body has a reference for as long as any version or part uses it, without relying on the reference's count,
+/// and that it is not moved while several buckets use it.
 struct SharingOracle {
     /// Each costs a read for every entry. Older ones are left to the check of the healed state.
     private static let watchedCountMax = 16
 
     private var watched: [BodyID] = []
+    /// Those of `watched` that were queued to move as a whole after the previous entry.
+    private var moving: Set<BodyID> = []
 
     /// The bodies that a copy in the entry must get if it succeeds. Nil: the entry has none.
     static func sourceBodies(of entry: Entry, before snapshot: InMemorySnapshot) throws(InvariantViolation) -> [BodyID]? {
@@ -25,6 +28,8 @@ struct SharingOracle {
             let version = try? reader.version(of: source.key, id: source.versionID, in: bucket),
             version.revision == source.revision
         else { return [] }
+        // The source may have got a body of its own since, with the same bytes.
+        if case .sharePart(let request)? = entry.changes.first { return [request.body.id] }
         do { return try bodies(of: version.record, at: version.storeKey, reader) } catch { throw unreadable(error) }
     }
 
@@ -35,18 +40,29 @@ struct SharingOracle {
         let reader = MetadataReader(snapshot, tier: .all)
         var made: [BodyID] = []
         var (released, harmed): ([BodyID], [BodyID]) = ([], [])
+        var dragged: [BodyID] = []
         do throws(MetadataReadError) {
             if let expected, let change = entry.changes.first {
                 made = try Self.bodies(madeBy: change, reader)
                 watched = Array((watched.filter { !expected.contains($0) } + expected).suffix(Self.watchedCountMax))
             }
             for id in watched where try reader.bodyReference(id) == nil { released.append(id) }
-            if !released.isEmpty { harmed = try Array(Self.bodiesInUse(reader).intersection(released)).sorted() }
+            if !released.isEmpty { harmed = try Set(Self.bucketsByBody(reader).keys).intersection(released).sorted() }
+            var queued: Set<BodyID> = []
+            for id in watched where try reader.move(of: id) != nil { queued.insert(id) }
+            if !queued.isSubset(of: moving) {
+                let buckets = try Self.bucketsByBody(reader)
+                dragged = queued.filter { buckets[$0, default: []].count > 1 }.sorted()
+            }
+            moving = queued
         } catch { throw Self.unreadable(error) }
         if let expected {
             try tally.ensure(
                 .copiesKeepBodies, !expected.isEmpty && made == expected,
                 "the copy at \(entry.index) has the bodies \(made), and its source \(expected)")
+        }
+        if !moving.isEmpty {
+            try tally.ensure(.copiesKeepBodies, dragged.isEmpty, "entry \(entry.index) moves \(dragged) for several buckets")
         }
         guard !released.isEmpty else { return }
         watched.removeAll { released.contains($0) }
@@ -74,16 +90,20 @@ struct SharingOracle {
         return try bodies(of: version.record, at: version.storeKey, reader)
     }
 
-    private static func bodiesInUse(_ reader: SimulatedReader) throws(MetadataReadError) -> Set<BodyID> {
-        var used: Set<BodyID> = []
+    /// Every body in use, with the buckets of its versions.
+    private static func bucketsByBody(_ reader: SimulatedReader) throws(MetadataReadError) -> [BodyID: Set<[UInt8]>] {
+        var used: [BodyID: Set<[UInt8]>] = [:]
         var versions = try reader.cursor(in: KeySchema.objects, from: [], to: [0xFF])
         while versions.isValid {
-            used.formUnion(try bodies(of: versions.decodeValue(VersionRecord.decode), at: versions.copiedKey, reader))
+            let key = versions.copiedKey
+            for id in try bodies(of: versions.decodeValue(VersionRecord.decode), at: key, reader) {
+                used[id, default: []].insert(Array(key.prefix(KeySchema.bucketIDByteCount)))
+            }
             try versions.step()
         }
         var parts = try reader.cursor(in: KeySchema.parts, from: [], to: [0xFF])
         while parts.isValid {
-            used.formUnion(bodies(of: try parts.decodeValue(PartRecord.decode)))
+            for id in bodies(of: try parts.decodeValue(PartRecord.decode)) where used[id] == nil { used[id] = [] }
             try parts.step()
         }
         return used

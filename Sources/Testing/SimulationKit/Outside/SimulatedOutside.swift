@@ -152,6 +152,25 @@ final class SimulatedOutside: SimulatedFeature {
         }
         let body = attempt.move.body
         switch attempt.step {
+        case .copy where attempt.move.user != nil:
+            simulation.tokenCount += 1
+            let id = BodyID(origin: 0, sequence: simulation.tokenCount)
+            if let store = attempt.move.target.store {
+                let new = StoredBody(id: id.bornOutside, length: body.length)
+                return makeCopy(of: new, in: store, forMove: false, on: node) { made in
+                    next { $0.copied(to: made, as: BodyReceipt(new)) }
+                }
+            }
+            let new = StoredBody(id: id, length: body.length)
+            uploadFiles(of: new, from: node)
+            simulation.after(4...30, on: node) { [self] in
+                let holders: [UInt64] = reachableMembers(from: node).filter { $0.bodies[id] != nil }.map(\.id.rawValue)
+                next { $0.copied(to: nil, as: BodyReceipt(new, holders: holders)) }
+            }
+        case .replace(let request):
+            clients.propose(.change(request.change), on: node) { [self] result in
+                if result == nil, request.new.id.isBornOutside { log(.discard(request.new.id), on: node) }
+            }
         case .copy:
             if let store = attempt.move.target.store {
                 return makeCopy(of: body, in: store, forMove: true, on: node) { made in next { $0.copied(to: made) } }

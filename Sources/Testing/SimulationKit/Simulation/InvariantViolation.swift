@@ -143,7 +143,7 @@ package enum Invariant: Int, Hashable, Sendable, CaseIterable {
         case .countersMatchRecount: "the counters of each account and user equal a recount of their records"
         case .tenantsStayApart: "no allowance refuses a removal, and only its own scope outdates an access decision"
         case .majorityMakesProgress: "a healthy majority serves, keeps the leases of living holders and ends the others"
-        case .copiesKeepBodies: "a copy has its source's bodies, and no shared body is released while anything uses it"
+        case .copiesKeepBodies: "a copy has its source's bodies, and no shared body is released or moved under another object"
         }
     }
 }

@@ -137,6 +137,7 @@ final class SimulatedClients: SimulationPart {
         var call = taskCall(.controlled(payload), node)
         (call.number, call.then) = (workload.operationCount, then)
         var operation = MetadataOperation(opID: call.number, timestamp: node.clock.wallMilliseconds(at: now), payload: payload)
+        if case .change(.replaceBody(let request)) = payload { operation.bodyHolders = request.holders }
         if attempt != nil { operation.cause = ChangeCause(actor: "client") }
         operation.cause?.request = attempt
         let proposal = Proposal(

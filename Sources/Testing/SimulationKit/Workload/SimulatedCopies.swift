@@ -33,7 +33,7 @@ final class SimulatedCopies: SimulatedFeature {
         }
         guard let (source, body) = try drawSource(node.reader) else { return }
         guard choice == 1 else {
-            let copy = ShareObject(source, bucket: bucket, key: key, owner: Workload.owner)
+            let copy = ShareObject(source, partCount: 64, bucket: bucket, key: key, owner: Workload.owner)
             return clients.propose(.change(copy.change), on: node) { _ in }
         }
         let start = CreateMultipartUpload(bucket: bucket, key: key, attributes: StoredAttributes(), owner: Workload.owner)
