@@ -69,3 +69,19 @@ def test_another_account_gets_files_of_its_own(own_server, s3):
     bob.copy_object(Bucket="theirs", Key="copy", CopySource=SOURCE)
     assert len(own_server.body_files()) == 2
     assert read(bob, "theirs", "copy") == BODY
+
+
+@pytest.mark.parametrize("algorithm,shares", [(None, True), ("SHA1", True), ("CRC32C", True), ("SHA256", False)])
+def test_a_copy_of_a_multipart_object_keeps_its_parts_if_its_checksum_allows(own_server, s3, algorithm, shares):
+    s3.upload_fileobj(io.BytesIO(BODY), "first", "source", {"ChecksumAlgorithm": "SHA1"}, Config=in_parts(5 * MIB))
+    source = s3.head_object(**SOURCE, ChecksumMode="ENABLED")
+    s3.copy_object(Bucket="second", Key="copy", CopySource=SOURCE, **({"ChecksumAlgorithm": algorithm} if algorithm else {}))
+    copy = s3.head_object(Bucket="second", Key="copy", ChecksumMode="ENABLED")
+    assert len(own_server.body_files()) == (3 if shares else 4)
+    assert (copy["ETag"] == source["ETag"]) == shares
+    if algorithm in (None, "SHA1"):
+        assert copy["ChecksumSHA1"] == source["ChecksumSHA1"]
+    else:
+        assert "-" not in copy[f"Checksum{algorithm}"]
+    s3.delete_object(**SOURCE)
+    assert read(s3, "second", "copy") == BODY

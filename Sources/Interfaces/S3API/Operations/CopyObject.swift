@@ -69,7 +69,7 @@ extension S3Operations {
         let copied: Copied
         do throws(S3Error) {
             let encryption = protection?.encryption
-            if options.mayShare(info, isItself: isItself, changesMetadata: changesMetadata, as: encryption?.kind),
+            if options.mayShare(info, changesMetadata: changesMetadata, as: encryption?.kind),
                 let shared = try await share(info, reader, readBy: reading, options, request, description)
             {
                 copied = shared
@@ -153,9 +153,10 @@ extension S3Operations {
         guard let found = try await sharable(info, readBy: reading, storageClass: options.storageClass, request) else {
             return nil
         }
-        let missing = ContentHasher(md5: false, checksum: options.missingAlgorithm(of: info))
+        let carried = options.sharedChecksum(of: info)
+        let missing = ContentHasher(md5: false, checksum: carried == nil ? options.missingAlgorithm(of: info) : nil)
         let hasher = try await hash(0..<info.size, from: reader, missing, request)
-        let checksum = options.carriedChecksum(of: info) ?? hasher.objectChecksum
+        let checksum = carried ?? hasher.objectChecksum
         let written = try await writeShared(of: info, readBy: reading, request) {
             request, isRepeated async throws(S3Error) -> ShareObject in
             let description = try await describing(request, isRepeated)

@@ -63,15 +63,21 @@ struct CopyOptions: Sendable {
         carriedChecksum(of: source) == nil ? computedAlgorithm(of: source) ?? .crc64nvme : nil
     }
 
+    /// As `carriedChecksum`, for a copy that keeps the source's parts, and so can keep a composite checksum.
+    func sharedChecksum(of source: ObjectInfo) -> ObjectChecksum? {
+        checksumAlgorithm == nil || checksumAlgorithm == source.checksum?.algorithm ? source.checksum : nil
+    }
+
     /// Whether clients get what they expect of a copy if it keeps the source's entity tag, parts and data key.
     /// - Parameter changesMetadata: it is a copy onto itself with other attributes.
-    func mayShare(_ source: ObjectInfo, isItself: Bool, changesMetadata: Bool, as encryption: EncryptionKind?) -> Bool {
+    func mayShare(_ source: ObjectInfo, changesMetadata: Bool, as encryption: EncryptionKind?) -> Bool {
         guard source.protection?.encryption?.kind == encryption else { return false }
-        // As on AWS, a copy is in one piece, with the MD5 as its tag. Only an object that is edited keeps its parts.
-        if !source.parts.isEmpty, !isItself || computedAlgorithm(of: source) != nil { return false }
+        let isCarried = sharedChecksum(of: source) != nil
+        // Of all its bytes, an object with parts can have only a CRC.
+        if !source.parts.isEmpty, !isCarried, checksumAlgorithm?.supports(.fullObject) == false { return false }
         guard let encryption else { return true }
         // Copying is how an object gets a new data key. And a data key masks only one checksum.
-        return changesMetadata && (encryption == .managed || missingAlgorithm(of: source) == nil)
+        return changesMetadata && (encryption == .managed || isCarried)
     }
 
     /// The algorithm that must be computed over the bytes; `nil`: neither request nor source has one, or the checksum is carried.
