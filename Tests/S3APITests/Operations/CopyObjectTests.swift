@@ -83,6 +83,18 @@ struct CopyObjectTests {
         #expect(try await service.refusal(.HEAD, "/bucket/copy")?.code == "NoSuchKey")
     }
 
+    @Test("Damage that a sample misses keeps a copy from replacing an object")
+    func damagedReplacement() async throws {
+        let service = try await service(3_000_000)
+        try service.engine.damageBody(at: 1_000_000)
+        try await service.send(.PUT, "/bucket/old", body: "old")
+        let before = try await service.send(.GET, "/bucket/old").body
+        #expect(try await service.refusal(.PUT, "/bucket/new", ["x-amz-copy-source": "/bucket/source"])?.code == nil)
+        #expect(
+            try await service.refusal(.PUT, "/bucket/old", ["x-amz-copy-source": "/bucket/source"])?.code == "InternalError")
+        #expect(try await service.send(.GET, "/bucket/old").body == before)
+    }
+
     @Test("REPLACE takes the request's metadata")
     func replaces() async throws {
         let service = try await service()

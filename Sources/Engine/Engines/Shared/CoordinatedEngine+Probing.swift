@@ -26,7 +26,7 @@ private enum Probe: Sendable {
 
     /// Objects up to this size are read in full.
     static let wholeByteCountMax: UInt64 = 16 << 20
-    /// The same for the source of a copy. Reading more would cost several times what the copy itself does.
+    /// The same for a copy that replaces nothing. Reading more would cost several times what the copy itself does.
     static let copiedByteCountMax: UInt64 = 2 << 20
     /// Of all those that one request renames.
     static let requestByteCountMax: UInt64 = 128 << 20
@@ -53,7 +53,7 @@ private enum Probe: Sendable {
                 switch replacements?[place].source {
                 case nil: size <= copiedByteCountMax
                 case .successor?: size <= wholeByteCountMax
-                case .object?, .upload?: size <= min(wholeByteCountMax, budget)
+                case .object?, .copy?, .upload?: size <= min(wholeByteCountMax, budget)
                 }
             if isWhole {
                 budget -= min(budget, size)

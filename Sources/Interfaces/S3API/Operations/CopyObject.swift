@@ -165,8 +165,10 @@ extension S3Operations {
                 encryption = try await objects.sharedEncryption(old, as: wanted)
             }
             if encryption == nil, info.isEncrypted || description.protection?.encryption != nil { throw S3Error.notSharable }
-            return description.request(
+            let copy = description.request(
                 sharing: found.source, partCount: info.etag.partCount, checksum: checksum, encryption: encryption)
+            try await objects.requireReadableSources(of: [copy.change], request.facts)
+            return copy
         }
         guard var written else { return nil }
         CopyMethod.shared.count(info.size)

@@ -12,14 +12,8 @@ extension MetadataReader {
         of source: SharedSource, part: UInt16?, into name: String
     ) throws(MetadataReadError) -> [StoredBody] {
         guard let origin = try bucket(named: source.bucket), let target = try bucket(named: name),
-            origin.owner.canonicalID == target.owner.canonicalID
+            origin.owner.canonicalID == target.owner.canonicalID, let found = try version(source, in: origin)
         else { return [] }
-        let found: FoundVersion
-        do throws(MetadataReadError) { found = try version(of: source.key, id: source.versionID, in: origin) } catch {
-            guard case .failed(let failure) = error, [.noSuchVersion, .deleteMarker].contains(failure.code) else { throw error }
-            return []
-        }
-        guard found.revision == source.revision else { return [] }
         var bodies: [StoredBody] = []
         if let id = found.record.bodyID { bodies.append(StoredBody(id: id, length: found.record.storedSize)) }
         for entry in try manifest(of: found)?.parts ?? [] where part == nil || part == entry.number {
@@ -30,5 +24,17 @@ extension MetadataReader {
             guard try bodyReference(body.id)?.copy?.store == wanted, try move(of: body.id) == nil else { return [] }
         }
         return bodies
+    }
+
+    /// Nil if it is gone or has changed.
+    func version(_ source: SharedSource, in origin: BucketRecord) throws(MetadataReadError) -> FoundVersion? {
+        let found: FoundVersion
+        do throws(MetadataReadError) { found = try version(of: source.key, id: source.versionID, in: origin) } catch {
+            guard case .failed(let failure) = error, [.noSuchKey, .noSuchVersion, .deleteMarker].contains(failure.code) else {
+                throw error
+            }
+            return nil
+        }
+        return found.revision == source.revision ? found : nil
     }
 }

@@ -6,6 +6,8 @@ package struct Replacement: Hashable, Sendable {
     package enum Source: Hashable, Sendable {
         /// The current version of another key, or of the same one if it gets new attributes.
         case object(ObjectKey)
+        /// A version in any bucket, whose bodies a copy shares.
+        case copy(SharedSource)
         case upload(UploadID, parts: [UInt16])
         /// A version of the same key, behind which older ones expire.
         case successor(CommitPosition)
@@ -35,6 +37,7 @@ package struct Replacement: Hashable, Sendable {
         case .renameObject(let rename):
             self.init(in: rename.bucket, of: rename.destination, by: .object(rename.source))
         case .setAttributes(let update): self.init(in: update.bucket, of: update.key, by: .object(update.key))
+        case .shareObject(let copy): self.init(in: copy.bucket, of: copy.key, by: .copy(copy.source))
         case .completeMultipartUpload(let completion):
             let upload = completion.upload
             self.init(in: upload.bucket, of: upload.key, by: .upload(upload.uploadID, parts: completion.parts.map(\.number)))
@@ -63,6 +66,19 @@ extension MetadataReader {
             return try needs(of: current)
         case .object(let source):
             return try needs(of: hasContent(replacement, in: bucket) ? newest(of: source, in: bucket) : nil)
+        case .copy(let source):
+            guard let origin = try self.bucket(named: source.bucket), let found = try version(source, in: origin) else {
+                return Replacement.Needs()
+            }
+            if replacement.mayHideRemoteObject { return try needs(of: found) }
+            // With versioning, the old content stays, and its expiry has a check of its own.
+            guard bucket.versioning != .enabled else { return Replacement.Needs() }
+            let replaced: FoundVersion? =
+                try bucket.versioning == .suspended ? nullVersion(of: key, in: bucket) : newest(of: key, in: bucket)
+            guard let replaced, !replaced.record.flags.contains(.isDeleteMarker), replaced.storeKey != found.storeKey else {
+                return Replacement.Needs()
+            }
+            return try needs(of: found)
         case .upload(let id, let numbers):
             guard try hasContent(replacement, in: bucket),
                 let upload = try record(KeySchema.upload(bucket.id, key.bytes, id), in: KeySchema.uploads, UploadRecord.decode)
