@@ -4,6 +4,7 @@ import BodyReplication
 import InMemoryStorage
 import KeyValueStore
 import MetadataState
+import NIOCore
 import Raft
 import ReplicaCore
 
