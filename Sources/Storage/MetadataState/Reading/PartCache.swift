@@ -4,8 +4,7 @@ import Synchronization
 /// The decoded manifests of objects with many parts, which clients read one range at a time.
 ///
 /// An entry serves only a version with the very same record. Every write gives its record a new revision, except for `ReplaceBody`,
-/// which outdates all entries.
-/// Revisions are unique only among states that grew out of each other, so only their views share a cache.
+/// which outdates all entries. Revisions are unique only among states that grew out of each other, so only their views share a cache.
 package final class PartCache: Sendable {
     struct Entry: Sendable {
         let record: VersionRecord

@@ -75,7 +75,7 @@ extension MetadataStateMachine {
     ) throws(ApplyStop) -> UInt64? {
         let reference = try requireReference(id, writer).record
         if let source = job.source, reference.copy?.store != source.store,
-            try (queuedMove(of: id, for: user, writer) ?? queuedMove(of: id, writer))?.target != source
+            try queuedMove(of: id, for: user, writer)?.target != source, try queuedMove(of: id, writer)?.target != source
         {
             return nil
         }
