@@ -202,9 +202,15 @@ def test_objects_that_share_bodies_move_alone(cluster, part_count):
     first, second, third = (f"shared-{part_count}-{number}" for number in range(3))
     for name in (first, second, third):
         s3.create_bucket(Bucket=name)
+    earlier = set(node.body_files())
+
+    def own():
+        return set(node.body_files()) - earlier
+
     body = os.urandom(max(0, part_count - 1) * (5 << 20) + SIZE)
     s3.upload_fileobj(io.BytesIO(body), first, "k", Config=TransferConfig(multipart_threshold=5 << 20, multipart_chunksize=5 << 20))
-    files = set(node.body_files())
+    wait_until(lambda: len(own()) == max(1, part_count), 30, own)
+    files = own()
 
     def check(*names):
         for name in names:
@@ -219,9 +225,9 @@ def test_objects_that_share_bodies_move_alone(cluster, part_count):
     check(second)
     start_move(node, second, "far")
     wait_for_moves(node, second)
-    assert set(node.body_files()) == files and stamp(second) == before
+    assert own() == files and stamp(second) == before
     s3.delete_object(Bucket=first, Key="k")
-    wait_until(lambda: len(node.body_files()) == len(files) - max(1, part_count), 30, node.body_files)
+    wait_until(lambda: not own(), 30, own)
     check(second)
 
     # And back to the nodes, from a body that two objects share in the store.
@@ -231,5 +237,5 @@ def test_objects_that_share_bodies_move_alone(cluster, part_count):
     wait_for_moves(node, third)
     check(second, third)
     s3.delete_object(Bucket=third, Key="k")
-    wait_until(lambda: len(node.body_files()) == len(files) - max(1, part_count), 30, node.body_files)
+    wait_until(lambda: not own(), 30, own)
     check(second)

@@ -104,6 +104,7 @@ import Testing
                 ("body reference: version", [UInt64(BodyReference.versionCode)]),
                 ("body reference: part", [UInt64(BodyReference.partCode)]),
                 ("body reference: versions", [UInt64(BodyReference.versionsCode)]),
+                ("body reference: copies", [UInt64(BodyReference.copiesCode)]),
                 ("bucket unversioned", [UInt64(BucketVersioning.unversioned.rawValue)]),
                 ("bucket enabled", [UInt64(BucketVersioning.enabled.rawValue)]),
                 ("bucket suspended", [UInt64(BucketVersioning.suspended.rawValue)]),

@@ -51,6 +51,25 @@ import Testing
         }
     }
 
+    @Test("A transition leaves a copy's body where it is, but takes a renamed version's along", arguments: [true, false])
+    func sharing(isCopied: Bool) throws {
+        let rule = LifecycleRule(id: "r", filter: LifecycleFilter(prefix: Array("l".utf8)), transitions: [cool])
+        var harness = try harness(rule, [large])
+        let copy = ShareObject(try harness.source(), bucket: Sample.bucket, key: Sample.key("l"), owner: Sample.owner)
+        try harness.make(isCopied ? copy.change : Sample.rename("k", to: "l"))
+        try harness.make(try pass(harness, at: 9_000).change, timestamp: 9_000)
+        let moves = try harness.reader.moves(after: nil, countMax: 9)
+        try #require(moves.count == 1)
+        #expect((moves[0].user != nil) == isCopied)
+        guard isCopied else { return }
+        let (before, request) = (try harness.source("l"), try harness.replacement(for: moves[0]))
+        try harness.make(request.change)
+        #expect(try harness.source("l") == before)
+        #expect(try harness.reader.bodyReference(request.new.id)?.copy?.store == "far")
+        #expect(try harness.reader.bodyReference(Sample.bodyID(1))?.isLocal == true)
+        try harness.expectConsistent()
+    }
+
     @Test("A transition is skipped if the version has become current or noncurrent since the scan", arguments: [true, false])
     func stale(wasCurrent: Bool) throws {
         let rule = LifecycleRule(

@@ -52,7 +52,7 @@ struct MultipartTests {
         #expect(try await service.refusal(.GET, target)?.code == "NoSuchUpload")
     }
 
-    @Test("A copy of a multipart object is a single part with the MD5 of its bytes")
+    @Test("A copy of a small multipart object is a single part with the MD5 of its bytes")
     func copy() async throws {
         let service = try await OperationsHarness()
         let upload = try await start(service)
