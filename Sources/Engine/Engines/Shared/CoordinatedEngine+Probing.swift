@@ -26,7 +26,7 @@ private enum Probe: Sendable {
 
     /// Objects up to this size are read in full.
     static let wholeByteCountMax: UInt64 = 16 << 20
-    /// The same for the source of a copy. Reading more would cost several times what the copy itself does.
+    /// The same for a copy that replaces nothing. Reading more would cost several times what the copy itself does.
     static let copiedByteCountMax: UInt64 = 2 << 20
     /// Of all those that one request renames.
     static let requestByteCountMax: UInt64 = 128 << 20
@@ -53,7 +53,7 @@ private enum Probe: Sendable {
                 switch replacements?[place].source {
                 case nil: size <= copiedByteCountMax
                 case .successor?: size <= wholeByteCountMax
-                case .object?, .upload?: size <= min(wholeByteCountMax, budget)
+                case .object?, .copy?, .upload?: size <= min(wholeByteCountMax, budget)
                 }
             if isWhole {
                 budget -= min(budget, size)
@@ -90,12 +90,11 @@ extension CoordinatedEngine {
     }
 
     package func sharableBodies(
-        of source: SharedSource, part: UInt16?, for copy: NewBody
+        of source: SharedSource, part: UInt16?, into bucket: String
     ) async throws(EngineError) -> [StoredBody] {
         guard runs(.sharedCopies) else { return [] }
-        let store = copy.storageClass.flatMap(outside.storeName(ofClass:))
         let found = try await read(.eventual) { reader throws(MetadataReadError) -> [StoredBody] in
-            try reader.metadata.sharableBodies(of: source, part: part, into: copy.bucket, store: store)
+            try reader.metadata.sharableBodies(of: source, part: part, into: bucket)
         }
         let probes = Probe.all(for: nil, [Replacement.Needs(bodies: found)], makeBodyReader(for: .backup))
         // Copying the bytes reports what is wrong with them.
