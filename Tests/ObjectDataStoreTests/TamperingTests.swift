@@ -5,10 +5,10 @@ import Synchronization
 import Testing
 
 @Suite struct TamperingTests {
-    /// It takes five writes: the header, three batches and the trailer.
-    private let content = pseudoRandomBytes(2 * ObjectDataWriter.batchByteCount + 77)
+    /// It takes four writes, none of them beside another: the header, two batches and the trailer.
+    private let content = pseudoRandomBytes(ObjectDataWriter.batchByteCount + 77)
 
-    @Test("A temporary file that is truncated after any of its writes is not published", arguments: 1...5)
+    @Test("A temporary file that is truncated after any of its writes is not published", arguments: 1...4)
     func truncation(afterWrite number: Int) async throws {
         try await StoreFixture.run { fixture in
             let writeCount = Mutex(0)

@@ -115,11 +115,13 @@ struct ModuleTests {
     @Test("Every module of Swift has tests beside it, in a folder of its name")
     func tests() {
         // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
-        // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB.
+        // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB; AESGCM and
+        // AlignedBuffers in EncryptionTests and PeerTransportTests, with the formats that they serve.
         let untested: Set = [
             "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CNGHTTP2", "CRocksDB",
             "CRocksDBExtensions",
-            "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin", "rustfs-metadata", "rustfs-simulate",
+            "AESGCM", "AlignedBuffers", "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin",
+            "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })
         for module in Repository.modules where !untested.contains(module) {

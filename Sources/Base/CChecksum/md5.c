@@ -5,7 +5,7 @@
 #include "polynomial.h"
 
 #if defined(__x86_64__)
-#include "sha256_steps.h"
+#include "sha256_vectors.h"
 #endif
 
 #define UNROLLED _Pragma("clang loop unroll(full)")
@@ -22,21 +22,27 @@ typedef struct {
 // Takes so many blocks from each input. Those of the MD5s come first.
 typedef void kernel(const input *inputs, size_t block_count);
 
-// A macro, because only the kernels with SHA-256 may be compiled for its instructions. `BESIDE` runs after every four steps.
-#define MD5_BLOCK(md5_count, words, next, BESIDE)                                                   \
-    do {                                                                                            \
-        uint32_t working[2][4];                                                                     \
-        UNROLLED for (int n = 0; n < md5_count; n++) memcpy(working[n], words[n], 16);              \
-        UNROLLED for (unsigned step = 0; step < 64; step++) {                                       \
-            UNROLLED for (int n = 0; n < md5_count; n++) {                                          \
-                md5_step(working[n], step, next[n]);                                                \
-                /* Otherwise the compiler may sort the steps by hash, and undo the interleaving. */ \
-                __asm__ volatile("" : "+r"(working[n][1]));                                         \
-            }                                                                                       \
-            if (step % 4 == 3) BESIDE                                                               \
-        }                                                                                           \
-        UNROLLED for (int n = 0; n < md5_count; n++)                                                \
-            UNROLLED for (int k = 0; k < 4; k++) words[n][k] += working[n][k];                      \
+// The compiler unrolls a loop of this size too late to keep its arrays in registers.
+#define GROUP(number, ...) { const unsigned group = number; __VA_ARGS__ }
+#define FOUR_GROUPS(n, ...) GROUP(n, __VA_ARGS__) GROUP(n + 1, __VA_ARGS__) GROUP(n + 2, __VA_ARGS__) GROUP(n + 3, __VA_ARGS__)
+#define EACH_GROUP(...) FOUR_GROUPS(0, __VA_ARGS__) FOUR_GROUPS(4, __VA_ARGS__) FOUR_GROUPS(8, __VA_ARGS__) FOUR_GROUPS(12, __VA_ARGS__)
+
+// A macro, because only the kernels with SHA-256 may be compiled for its instructions. `BESIDE` runs after each `group` of four steps.
+#define MD5_BLOCK(md5_count, words, next, BESIDE)                                                       \
+    do {                                                                                                \
+        uint32_t working[2][4];                                                                         \
+        UNROLLED for (int n = 0; n < md5_count; n++) memcpy(working[n], words[n], 16);                  \
+        EACH_GROUP(                                                                                     \
+            UNROLLED for (unsigned step = 0; step < 4; step++) {                                        \
+                UNROLLED for (int n = 0; n < md5_count; n++) {                                          \
+                    md5_step(working[n], 4 * group + step, next[n]);                                    \
+                    /* Otherwise the compiler may sort the steps by hash, and undo the interleaving. */ \
+                    __asm__ volatile("" : "+r"(working[n][1]));                                         \
+                }                                                                                       \
+            }                                                                                           \
+            BESIDE)                                                                                     \
+        UNROLLED for (int n = 0; n < md5_count; n++)                                                    \
+            UNROLLED for (int k = 0; k < 4; k++) words[n][k] += working[n][k];                          \
     } while (0)
 
 __attribute__((always_inline)) static inline void plain(const input *inputs, size_t block_count, const int md5_count) {
@@ -66,7 +72,7 @@ SHA256_TARGET __attribute__((always_inline)) static inline void stitched(
         UNROLLED for (int n = 0; n < sha_count; n++) before[n].abef = sha[n].abef, before[n].cdgh = sha[n].cdgh;
         MD5_BLOCK(md5_count, words, next, {
             UNROLLED for (int n = 0; n < sha_count; n++) {
-                sha256_four_rounds(&sha[n], step / 4, next[md5_count + n]);
+                sha256_four_rounds(&sha[n], group, next[md5_count + n]);
                 __asm__ volatile("" : "+x"(sha[n].abef));
             }
         });
@@ -79,10 +85,45 @@ SHA256_TARGET __attribute__((always_inline)) static inline void stitched(
     UNROLLED for (int n = 0; n < sha_count; n++) sha256_store(&sha[n], inputs[md5_count + n].hash->words);
 }
 
-SHA256_TARGET static void one_sha(const input *inputs, size_t block_count) { stitched(inputs, block_count, 0, 1); }
-SHA256_TARGET static void one_md5_one_sha(const input *inputs, size_t block_count) { stitched(inputs, block_count, 1, 1); }
-SHA256_TARGET static void two_md5_one_sha(const input *inputs, size_t block_count) { stitched(inputs, block_count, 2, 1); }
-SHA256_TARGET static void two_md5_two_sha(const input *inputs, size_t block_count) { stitched(inputs, block_count, 2, 2); }
+VECTORS_INLINE void vectored(const input *inputs, size_t block_count, const int md5_count, const int sha_count) {
+    uint32_t *words[2], *const shas[2] = {inputs[md5_count].hash->words, inputs[md5_count + sha_count - 1].hash->words};
+    const uint8_t *next[4];
+    __m128i sums[8], variables[8], schedules[2][4];
+    UNROLLED for (int n = 0; n < md5_count + sha_count; n++) next[n] = inputs[n].next;
+    UNROLLED for (int n = 0; n < md5_count; n++) words[n] = inputs[n].hash->words;
+    UNROLLED for (int k = 0; k < 8; k++) sums[k] = _mm_setr_epi32((int)shas[0][k], (int)shas[1][k], 0, 0);
+    for (; block_count > 0; block_count--) {
+        UNROLLED for (int k = 0; k < 8; k++) variables[k] = sums[k];
+        MD5_BLOCK(md5_count, words, next, {
+            __m128i four[2];
+            uint32_t lanes[8];
+            UNROLLED for (int n = 0; n < sha_count; n++) four[n] = sha256_next_words(schedules[n], group, next[md5_count + n]);
+            _mm_storeu_si128((__m128i *)lanes, sha_count == 1 ? four[0] : _mm_unpacklo_epi32(four[0], four[1]));
+            if (sha_count == 2) _mm_storeu_si128((__m128i *)(lanes + 4), _mm_unpackhi_epi32(four[0], four[1]));
+            UNROLLED for (int k = 0; k < 4; k++) {
+                sha256_vector_round(variables, sha_count == 1 ? _mm_set1_epi32((int)lanes[k]) : _mm_loadu_si64(lanes + 2 * k));
+            }
+            __asm__ volatile("" : "+v"(variables[0]));
+        });
+        UNROLLED for (int k = 0; k < 8; k++) sums[k] = _mm_add_epi32(sums[k], variables[k]);
+        UNROLLED for (int n = 0; n < md5_count + sha_count; n++) next[n] += BLOCK;
+    }
+    UNROLLED for (int k = 0; k < 8; k++) {
+        shas[1][k] = (uint32_t)_mm_extract_epi32(sums[k], 1);
+        shas[0][k] = (uint32_t)_mm_cvtsi128_si32(sums[k]);
+    }
+}
+
+// Two kernels for so many MD5s and SHA-256s, and one that chooses between them.
+#define KERNEL(name, md5_count, sha_count)                                                                                 \
+    SHA256_TARGET static void name##_stitched(const input *in, size_t count) { stitched(in, count, md5_count, sha_count); } \
+    VECTORS_TARGET static void name##_vectored(const input *in, size_t count) { vectored(in, count, md5_count, sha_count); } \
+    static void name(const input *in, size_t count) { (cchecksum_processor.sha256 ? name##_stitched : name##_vectored)(in, count); }
+
+KERNEL(one_sha, 0, 1)
+KERNEL(one_md5_one_sha, 1, 1)
+KERNEL(two_md5_one_sha, 2, 1)
+KERNEL(two_md5_two_sha, 2, 2)
 
 // By the number of MD5s and of SHA-256s.
 static kernel *const kernels[3][3] = {{0, one_sha}, {one_md5, one_md5_one_sha}, {two_md5, two_md5_one_sha, two_md5_two_sha}};
@@ -137,7 +178,7 @@ int cchecksum_md5_start_sha256(cchecksum_md5_state *state) {
     };
     memcpy(state->sha256.words, first, sizeof first);
     state->sha256.byte_count = 0;
-    return state->has_sha256 = cchecksum_processor.sha256;
+    return state->has_sha256 = cchecksum_processor.sha256 || cchecksum_processor.avx512;
 }
 
 void cchecksum_md5_update(cchecksum_md5_state *state, const void *bytes, size_t count) {

@@ -55,6 +55,7 @@ typedef struct {
     int crc32c;          // an instruction for CRC-32C
     int multiplication;  // a carry-less multiplication of 64 by 64 bits
     int sha256;          // the SHA instructions of x86-64
+    int avx512;          // its instructions on vectors of 128 bits, which do not slow the clock
 } processor_features;
 
 extern processor_features cchecksum_processor;

@@ -18,6 +18,11 @@ static const uint32_t sha256_roots[64] = {
     0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7, 0xc67178f2,
 };
 
+__attribute__((target("ssse3"), always_inline)) static inline __m128i sha256_read_words(const uint8_t *bytes) {
+    const __m128i big_endian = _mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12);
+    return _mm_shuffle_epi8(_mm_loadu_si128((const __m128i *)bytes), big_endian);
+}
+
 typedef struct {
     // The working variables, in the order that the instructions want.
     __m128i abef, cdgh;
@@ -40,8 +45,7 @@ SHA256_TARGET __attribute__((always_inline)) static inline void sha256_four_roun
     sha256_registers *r, unsigned group, const uint8_t *block) {
     __m128i words;
     if (group < 4) {
-        const __m128i big_endian = _mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12);
-        words = _mm_shuffle_epi8(_mm_loadu_si128((const __m128i *)(block + 16 * group)), big_endian);
+        words = sha256_read_words(block + 16 * group);
     } else {
         const __m128i newest = r->schedule[(group - 1) % 4], seven_back = _mm_alignr_epi8(newest, r->schedule[(group - 2) % 4], 4);
         words = _mm_sha256msg1_epu32(r->schedule[group % 4], r->schedule[(group - 3) % 4]);

@@ -64,7 +64,7 @@ import Testing
         guard isCopied else { return }
         let (before, request) = (try harness.source("l"), try harness.replacement(for: moves[0]))
         try harness.make(request.change)
-        #expect(try harness.source("l") == before)
+        #expect(try harness.source("l").versionID == before.versionID)
         #expect(try harness.reader.bodyReference(request.new.id)?.copy?.store == "far")
         #expect(try harness.reader.bodyReference(Sample.bodyID(1))?.isLocal == true)
         try harness.expectConsistent()

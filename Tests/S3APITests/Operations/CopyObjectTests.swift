@@ -86,12 +86,14 @@ struct CopyObjectTests {
     @Test("Damage that a sample misses keeps a copy from replacing an object")
     func damagedReplacement() async throws {
         let service = try await service(3_000_000)
+        // This gives the source a checksum, as every real upload has. Without one, a copy reads all bytes to compute it.
+        try await service.send(.PUT, "/bucket/summed", ["x-amz-copy-source": "/bucket/source"])
         try service.engine.damageBody(at: 1_000_000)
         try await service.send(.PUT, "/bucket/old", body: "old")
         let before = try await service.send(.GET, "/bucket/old").body
-        #expect(try await service.refusal(.PUT, "/bucket/new", ["x-amz-copy-source": "/bucket/source"])?.code == nil)
+        #expect(try await service.refusal(.PUT, "/bucket/new", ["x-amz-copy-source": "/bucket/summed"])?.code == nil)
         #expect(
-            try await service.refusal(.PUT, "/bucket/old", ["x-amz-copy-source": "/bucket/source"])?.code == "InternalError")
+            try await service.refusal(.PUT, "/bucket/old", ["x-amz-copy-source": "/bucket/summed"])?.code == "InternalError")
         #expect(try await service.send(.GET, "/bucket/old").body == before)
     }
 
