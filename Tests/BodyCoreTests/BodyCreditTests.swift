@@ -44,7 +44,7 @@ struct BodyCreditTests {
         node.expectSent("4 to [2, 3]")
     }
 
-    @Test("A receiver can grant less, and a lost one owes nothing")
+    @Test("A receiver can grant less, and a lost one owes what it has until it answers")
     func grants() {
         var node = TestSender(Self.voters, .all)
         node.send(50)
@@ -54,6 +54,8 @@ struct BodyCreditTests {
         node.grant(51, by: 3)
         node.expectSent("1 to [2, 3]")
         node.sender.lost(NodeID(3), at: .zero)
+        #expect(node.sender.outstandingByteCount == 120)
+        node.end(on: 3, because: .missing)
         #expect(node.sender.outstandingByteCount == 60)
     }
 
@@ -94,6 +96,18 @@ struct BodyCreditTests {
             verdicts == [.refused(.missing), opened, .broken, .ignored, opened, .ignored, .refused(.busy), opened, .broken])
         let told = node.state.ended(Receiver.key(1), .storage)?.failure
         #expect(told == .missing && node.state.heldByteCount == 101)
+    }
+
+    @Test("Release 1.0.0 knows no credit, so only each of its bodies has a bound")
+    func former() {
+        var node = Receiver()
+        for stream: BodyStream in 1...5 {
+            _ = node.take(0..<0, on: stream)
+            let verdicts = [0, 17 << 20].map { offset in
+                node.state.take(byteCount: 17 << 20, at: offset, isLast: false, of: nil, Receiver.key(stream), now: .zero)
+            }
+            #expect(verdicts == [.taken, .broken])
+        }
     }
 
     @Test("Senders share the credit, and hear of it only after progress")

@@ -157,7 +157,7 @@ def test_a_put_outlasts_a_rolling_restart_of_the_other_nodes(cluster, path, rest
 
 def test_a_put_waits_for_a_peer_that_is_about_to_connect(cluster, path):
     receiver, late = followers(cluster)
-    leader, body = cluster.wait_for_leader(), os.urandom(300_000)
+    leader, body = cluster.wait_for_leader(), os.urandom(MIB + 300_000)
     assert late.stop() == 0
     with PiecewisePut(receiver, path, len(body)) as upload:
         upload.send(body[:-1])

@@ -167,15 +167,15 @@ def test_an_upload_fails_if_another_program_tampers_with_its_file(site, tmp_path
     own = site().put("first")
     temporary = own.paths["mx_path"] / "tmp"
     with bodies.PiecewisePut(own.node, "/photos/first", 2 << 20) as upload:
-        upload.send(bytes(1 << 20))
+        upload.send(bytes(3 << 19))
         (path,) = wait_until(lambda: list(temporary.iterdir()), 60, "the body is being written")
         # The node writes nothing more until the rest arrives.
-        wait_until(lambda: path.stat().st_size > 1 << 20, 60, "the first half is in the file")
+        wait_until(lambda: path.stat().st_size > 1 << 20, 60, "the first batch is in the file")
         if fate == "replaced":
             os.replace(shutil.copy(path, tmp_path), path)
         else:
             os.truncate(path, 0 if fate == "emptied" else 1 << 19)
-        upload.send(bytes(1 << 20))
+        upload.send(bytes(1 << 19))
         assert upload.reply().status == 500
     assert own.has("first") and "truncated the file of an upload" in own.node.log()
 

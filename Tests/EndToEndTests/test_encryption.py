@@ -14,7 +14,6 @@ import boto3
 import pytest
 import requests
 from support import backups, bodies
-from support.bodies import bodies, wait_for_same_bodies
 from support.clients import REGION, error_of, make_client, raw
 from support.cluster import Cluster
 from support.keyring import encryption_section
@@ -162,14 +161,14 @@ def test_new_metadata_keeps_the_encryption(s3, bucket):
 @pytest.mark.parametrize("kind", ["s3", "kms", "customer"])
 def test_only_new_metadata_keeps_an_encrypted_body(node, s3, bucket, kind):
     def written(key, **options):
-        before = set(bodies(node))
+        before = set(bodies.bodies(node))
         s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/k", **COPYING[kind], **WRITING[kind], **options)
         assert read(s3, bucket, key, kind) == DATA
-        wait_for_same_bodies([node])
-        return len(set(bodies(node)) - before)
+        bodies.wait_for_same_bodies([node])
+        return len(set(bodies.bodies(node)) - before)
 
     checksum = s3.put_object(Bucket=bucket, Key="k", Body=DATA, **WRITING[kind])["ChecksumCRC32"]
-    wait_for_same_bodies([node])
+    bodies.wait_for_same_bodies([node])
     assert written("k", MetadataDirective="REPLACE", ContentType="a/b") == 0
     head = s3.head_object(Bucket=bucket, Key="k", ChecksumMode="ENABLED", **READING[kind])
     assert (head["ContentType"], head["ChecksumCRC32"], shown(head)) == ("a/b", checksum, SHOWN[kind])

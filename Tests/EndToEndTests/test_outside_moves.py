@@ -202,10 +202,10 @@ def test_objects_that_share_bodies_move_alone(cluster, part_count):
     first, second, third = (f"shared-{part_count}-{number}" for number in range(3))
     for name in (first, second, third):
         s3.create_bucket(Bucket=name)
-    earlier = set(node.body_files())
+    earlier = set(bodies.bodies(node))
 
     def own():
-        return set(node.body_files()) - earlier
+        return set(bodies.bodies(node)) - earlier
 
     body = os.urandom(max(0, part_count - 1) * (5 << 20) + SIZE)
     s3.upload_fileobj(io.BytesIO(body), first, "k", Config=TransferConfig(multipart_threshold=5 << 20, multipart_chunksize=5 << 20))

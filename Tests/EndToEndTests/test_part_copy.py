@@ -146,8 +146,9 @@ def test_copied_parts_that_are_replaced_or_aborted_leave_no_bodies(own_server):
     s3.create_bucket(Bucket="copies")
     s3.put_object(Bucket="copies", Key="source", Body=os.urandom(300_000))
     upload = s3.create_multipart_upload(Bucket="copies", Key="k")["UploadId"]
+    # A whole source would be shared, and not written.
     for _ in range(3):
-        copy_part(s3, "copies", upload, 1, "source")
+        copy_part(s3, "copies", upload, 1, "source", CopySourceRange="bytes=1-299999")
     wait_for(lambda: len(own_server.body_files()) == 2, what="replaced parts are deleted")
     s3.abort_multipart_upload(Bucket="copies", Key="k", UploadId=upload)
     wait_for(lambda: len(own_server.body_files()) == 1, what="aborted parts are deleted")

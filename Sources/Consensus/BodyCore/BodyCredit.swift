@@ -57,9 +57,13 @@ struct BodyCredit: Sendable {
     }
 
     mutating func spend(
-        _ byteCount: UInt64, isLast: Bool, on stream: BodyStream, _ id: BodyID, to peer: NodeID, at now: ClockReading
+        _ byteCount: UInt64, isLast: Bool, on stream: BodyStream, _ id: BodyID, to peer: NodeID, among peerCount: Int,
+        at now: ClockReading
     ) {
-        if links[peer] == nil { links[peer] = Link(granted: settings.creditByteCount) }
+        if links[peer] == nil {
+            // Until the peer grants more, all other nodes may be sending to it too.
+            links[peer] = Link(granted: min(settings.creditByteCount, settings.sharedCreditByteCount / UInt64(peerCount)))
+        }
         var debt = links[peer]?.debts[stream] ?? Debt(id: id, movedAt: now)
         if debt.accepted == debt.sent { debt.movedAt = now }
         (debt.sent, debt.isComplete) = (debt.sent + byteCount, isLast)

@@ -58,12 +58,16 @@ package struct BodyReceiver: Sendable {
     /// Bytes that wait for the disk.
     package var heldByteCount: UInt64 { senders.values.reduce(0) { $0 + $1.heldByteCount } }
 
-    /// - Parameter id: nil if the message does not say, and so cannot begin a body.
+    /// - Parameter id: nil for the bytes of release 1.0.0, which cannot begin a body.
     package mutating func take(
         byteCount: Int, at offset: UInt64, isLast: Bool, of id: BodyID?, _ key: Key, now: ClockReading
     ) -> Verdict {
         let sender = senders[key.sender] ?? Sender()
-        let isBeyondCredit = byteCount > 0 && sender.heldByteCount >= settings.heldByteCountMax
+        // Release 1.0.0 knows no credit, only a window for each body.
+        let isBeyondCredit =
+            id == nil
+            ? receptions[key].map { $0.received - $0.written > settings.formerWindowByteCountMax } ?? false
+            : byteCount > 0 && sender.heldByteCount >= settings.heldByteCountMax
         var verdict = Verdict.taken
         if receptions[key] == nil {
             guard let id, offset == 0 else { return .refused(.missing) }
@@ -139,9 +143,11 @@ package struct BodyReceiver: Sendable {
 
 package struct BodyReceiverSettings: Sendable, Hashable {
     /// The credit of all senders together.
-    package var sharedCreditByteCount: UInt64 = 48 << 20
-    /// More is refused from one sender. Only release 1.0.0, which knows no credit, sends so much.
+    package var sharedCreditByteCount = BodyUploadSettings().sharedCreditByteCount
+    /// More is refused from one sender, which can send so much only after it has given this node up as stalled.
     package var heldByteCountMax: UInt64 = 40 << 20
+    /// The same for one body from release 1.0.0.
+    package var formerWindowByteCountMax: UInt64 = 16 << 20
     /// Receptions of one peer at a time.
     package var receptionCountMax = 1_024
     /// A reception that its sender has not named for so long is given up.

@@ -83,9 +83,8 @@ package struct BodySender: Sendable {
         advanceLine(at: now)
     }
 
-    /// The peer's process is gone, as far as can be told.
+    /// The peer's process is gone, as far as can be told. It may still hold what it was sent, so that counts until it answers.
     package mutating func lost(_ peer: NodeID, at now: ClockReading) {
-        for (stream, _) in credit.debts(of: peer) { credit.settle(stream, with: peer) }
         for stream in uploads.keys.sorted() { change(stream, at: now) { $0.failed(on: peer, .unreachable) } }
     }
 

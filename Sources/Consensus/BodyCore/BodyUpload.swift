@@ -213,7 +213,11 @@ package struct BodyUpload: Sendable {
         if let (byteCount, isLast) = offered, outcome != .lost, makeRoom(&credit, at: now) {
             (offered, sent, isFinishing) = (nil, sent + byteCount, isLast)
             let peers = receivers
-            for peer in peers { credit.spend(byteCount, isLast: isLast, on: stream, id, to: peer, at: now) }
+            for peer in peers {
+                credit.spend(
+                    byteCount, isLast: isLast, on: stream, id, to: peer, among: max(1, configuration.members.count - 1), at: now
+                )
+            }
             actions.append(.send(to: peers))
         }
         switch outcome {
@@ -301,6 +305,8 @@ package struct BodyUploadSettings: Sendable, Hashable {
     package var spareWindowCount = 3
     /// The same for all uploads together, unless the peer grants less.
     package var creditByteCount: UInt64 = 32 << 20
+    /// What a node grants to all its peers together.
+    package var sharedCreditByteCount: UInt64 = 48 << 20
     /// For so long all writes of an upload together wait for voters that a quorum does not need.
     package var patienceMilliseconds: UInt64 = 500
     /// A replica that makes no progress for so long has failed.

@@ -201,7 +201,7 @@ extension BodyExchange {
             let bytes = try await reader.read(at: offset, maxByteCount: byteCount)
             let answer = BodyBytes(
                 request: request, length: reader.body.length, tableChecksum: reader.tableChecksum, offset: offset,
-                blockChecksums: ObjectDataWriter.blockChecksums(of: bytes, id, offset: offset), bytes: bytes)
+                blockChecksums: reader.blockChecksums(at: offset, byteCount: bytes.readableBytes), bytes: bytes)
             return .success((reader, answer))
         } catch {
             if case .damaged = error { ledger.suspect(id) }

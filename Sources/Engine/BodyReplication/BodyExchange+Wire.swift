@@ -38,6 +38,11 @@ extension BodyExchange: BatchLaneDelegate {
             dropped = { [self] peer in
                 loop.execute { [self] in withSender { $0.ended(stream, on: NodeID(peer), .unreachable, at: $1) } }
             }
+        } else if case .bytes = message {
+            // A stripe may still be connecting, and the asker would take this node for silent.
+            dropped = { [self] peer in
+                loop.execute { [self] in if send(message, to: NodeID(peer)) { flush() } }
+            }
         }
         var current: [UInt64] = []
         for peer in peers {

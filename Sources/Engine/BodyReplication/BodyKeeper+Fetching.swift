@@ -67,7 +67,7 @@ extension BodyKeeper {
                 try Task.checkCancellation()
                 let (answer, peer) = piece
                 guard answer.length == body.length, answer.tableChecksum == tableChecksum else { throw BodyFailure.damaged }
-                try await writer.write(answer.bytes)
+                try await writer.write(batch: answer.bytes, blockChecksums: answer.blockChecksums)
                 try await pace.spend(answer.bytes.readableBytes)
                 let end = answer.offset + UInt64(answer.bytes.readableBytes)
                 if end == body.length { break }

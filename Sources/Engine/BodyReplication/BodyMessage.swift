@@ -9,8 +9,7 @@ package import ReplicaCore
 /// Who says it was settled in the handshake of the connection; the transport's frames have checksums. A message may be lost with its
 /// connection, never reordered on it.
 package enum BodyMessage: Sendable, Hashable {
-    /// Names one upload among those of its sender.
-    package typealias Stream = UInt64
+    package typealias Stream = BodyStream
 
     // From the node that receives the client's bytes.
     /// The next bytes of a body. At offset 0 they begin it.

@@ -24,6 +24,12 @@ package final class ObjectDataReader: Sendable {
     /// The CRC32C of the blocks' checksums, as in the trailer.
     package var tableChecksum: UInt32 { frame.tableChecksum }
 
+    /// Of the blocks that a read from the beginning of a block has returned.
+    package func blockChecksums(at offset: UInt64, byteCount: Int) -> [UInt32] {
+        let first = Int(offset) / BodyFormat.blockByteCount
+        return Array(frame.blockChecksums[first..<Int(BodyFormat.blockCount(length: offset + UInt64(byteCount)))])
+    }
+
     /// - Parameter length: nil for what the file's trailer says. Blocks.
     init(_ id: BodyID, length: UInt64?, store: ObjectDataStore) throws(ObjectDataStoreError) {
         do throws(FileSystemError) { permit = try DescriptorAllowance.bodies.take(for: store.layout.body(id)) } catch {

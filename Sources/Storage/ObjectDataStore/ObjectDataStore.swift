@@ -24,6 +24,8 @@ package final class ObjectDataStore: Sendable {
     let heldOrphans = Atomic<Int>(0)
     /// Writers that a task owns.
     let writingTaskCount = Atomic<Int>(0)
+    /// Their jobs on the pool, and those of all other writers.
+    let writeJobCount = Atomic<Int>(0)
 
     private let nextSequence = Atomic<UInt64>(0)
     private let nextWriter = Atomic<UInt64>(0)

@@ -70,10 +70,10 @@ package final class ObjectDataWriter: Sendable {
         var outstandingBatchCount: Int { waiting.count + jobCount - queuedJobCount }
 
         /// Counts another job, if the next batch may have one.
-        fileprivate mutating func beginJob() -> Bool {
+        fileprivate mutating func beginJob(mayOverlap: Bool) -> Bool {
             guard queuedJobCount < waiting.count else { return false }
             let isConcurrent = file != nil && waiting[queuedJobCount].isConcurrent
-            guard jobCount == 0 || isConcurrent && !isJobAlone && jobCount < writeCountMax else { return false }
+            guard jobCount == 0 || mayOverlap && isConcurrent && !isJobAlone && jobCount < writeCountMax else { return false }
             (jobCount, queuedJobCount, isJobAlone) = (jobCount + 1, queuedJobCount + 1, !isConcurrent)
             return true
         }
@@ -125,7 +125,12 @@ package final class ObjectDataWriter: Sendable {
     }
 
     private func startJobs() {
-        while state.withLock({ $0.beginJob() }) { store.submit { [self] in runJob(isActive: $0) } }
+        // Reads share the pool, so a file gets further jobs only while half of it is free of writes.
+        var mayOverlap: Bool { store.writeJobCount.load(ordering: .relaxed) < store.threads.numberOfThreads / 2 }
+        while state.withLock({ $0.beginJob(mayOverlap: mayOverlap) }) {
+            store.writeJobCount.add(1, ordering: .relaxed)
+            store.submit { [self] in runJob(isActive: $0) }
+        }
         let isToRemove = state.withLock { state in
             guard state.failure != nil, state.jobCount == 0, !state.isEnding else { return false }
             state.isEnding = true
@@ -150,14 +155,18 @@ package final class ObjectDataWriter: Sendable {
         if let batch {
             do throws(ObjectDataStoreError) {
                 let file = try write(batch)
-                if batch.isLast { return try publish(file) }
-                let written = state.withLock { state in
-                    state.written += UInt64(batch.bytes.readableBytes)
-                    return state.written
+                if batch.isLast {
+                    try publish(file)
+                } else {
+                    let written = state.withLock { state in
+                        state.written += UInt64(batch.bytes.readableBytes)
+                        return state.written
+                    }
+                    observer?(.wrote(written))
                 }
-                observer?(.wrote(written))
             } catch { state.withLock { $0.fail(error) } }
         }
+        store.writeJobCount.subtract(1, ordering: .relaxed)
         state.withLock { $0.jobCount -= 1 }
         startJobs()
         resumeWaiters()

@@ -196,7 +196,7 @@ final class IncomingConnection: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         transport.failed(self, error)
-        context.close(promise: nil)
+        (lane == .batch && phase == .open ? belowTLS ?? context : context).close(promise: nil)
     }
 
     func open(_ peer: PeerIdentity, version: UInt16) {

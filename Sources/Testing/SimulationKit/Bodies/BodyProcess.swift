@@ -28,7 +28,7 @@ struct BodyDelivery {
 /// What a node's disk and tasks have done about bodies.
 enum BodyWork {
     /// Its own store has taken what an upload was given last, or has made it durable.
-    case took(BodyMessage.Stream)
+    case took(BodyStream)
     /// The disk has done the next job of a reception.
     case receive(BodyReceiver.Key)
     case serve(BodyMessage, to: NodeID)
@@ -45,7 +45,7 @@ enum BodyWork {
 /// How bodies are handled in a process; its end takes all of it.
 struct BodyProcess {
     var ledger: BodyLedgerState
-    var uploads: [BodyMessage.Stream: SimulatedUpload] = [:]
+    var uploads: [BodyStream: SimulatedUpload] = [:]
     var sender: BodySender
     var receiver: BodyReceiver
     var receptions: [BodyReceiver.Key: SimulatedReception] = [:]
@@ -128,7 +128,8 @@ struct BodyTimes {
         upload.windowByteCount = Int(Self.pieceByteCount) * random.next(in: 1...3)
         upload.spareWindowCount = random.next(in: 0...1)
         upload.creditByteCount = Self.pieceByteCount * random.pick([2, 4, 32])
-        reception.sharedCreditByteCount = upload.creditByteCount * 3 / 2
+        upload.sharedCreditByteCount = upload.creditByteCount * 3 / 2
+        reception.sharedCreditByteCount = upload.sharedCreditByteCount
         reception.heldByteCountMax = upload.creditByteCount + 2 * Self.pieceByteCount
         reception.silenceMilliseconds = 1_000
         upload.patienceMilliseconds = random.pick([0, 100])

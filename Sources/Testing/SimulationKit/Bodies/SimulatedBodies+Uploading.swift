@@ -39,7 +39,7 @@ extension SimulatedBodies {
     // MARK: The writer
 
     /// Offers the next batch, and gives it to the node's own disk.
-    private func writeNext(_ stream: BodyMessage.Stream, _ node: SimulatedNode, _ process: NodeProcess) {
+    private func writeNext(_ stream: BodyStream, _ node: SimulatedNode, _ process: NodeProcess) {
         guard let upload = process.bodies?.uploads[stream] else { return }
         let batch = upload.batch.upperBound..<upload.batch.upperBound + BodyTimes.pieceByteCount
         let isLast = batch.upperBound == upload.length
@@ -50,7 +50,7 @@ extension SimulatedBodies {
     }
 
     /// Where its own disk has failed the others go on.
-    func ownStoreTook(_ stream: BodyMessage.Stream, _ node: SimulatedNode, _ process: NodeProcess) {
+    func ownStoreTook(_ stream: BodyStream, _ node: SimulatedNode, _ process: NodeProcess) {
         guard let upload = process.bodies?.uploads[stream] else { return }
         if node.isDiskFull { process.bodies?.uploads[stream]?.isLocal = false }
         let (isTaken, isLast) = (upload.isLocal && !node.isDiskFull, upload.batch.upperBound == upload.length)
@@ -66,7 +66,7 @@ extension SimulatedBodies {
 
     /// The writer goes on.
     private func resume(
-        _ stream: BodyMessage.Stream, _ upload: SimulatedUpload, holders: [NodeID], _ node: SimulatedNode,
+        _ stream: BodyStream, _ upload: SimulatedUpload, holders: [NodeID], _ node: SimulatedNode,
         _ process: NodeProcess
     ) {
         guard upload.batch.upperBound == upload.length else {
@@ -82,7 +82,7 @@ extension SimulatedBodies {
     }
 
     private func giveUp(
-        _ stream: BodyMessage.Stream, _ upload: SimulatedUpload, _ node: SimulatedNode, _ process: NodeProcess
+        _ stream: BodyStream, _ upload: SimulatedUpload, _ node: SimulatedNode, _ process: NodeProcess
     ) {
         simulation.statistics.lostUploadCount += 1
         change(stream, node, process) { $0.cancel() }
