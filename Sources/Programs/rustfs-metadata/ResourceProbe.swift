@@ -8,7 +8,7 @@ struct ResourceProbe: Sendable {
     /// Opening writes what was in memory to table files.
     private static let byteCountMin = 32 << 20
     /// NIO traps if an event loop does not get its three descriptors. Each core has two loops, and Raft's follow the stores.
-    static let descriptorCount = 6 * System.coreCount + 64
+    static let descriptorCount = 6 * System.coreCount + 76
     /// `O_TMPFILE`, which Swift does not import: a file without a name, of which a crash leaves nothing.
     private static let unnamedFile = 0o20_000_000 | O_DIRECTORY
 
