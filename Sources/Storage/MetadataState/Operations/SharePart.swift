@@ -5,8 +5,8 @@ package struct SharePart: Hashable, Sendable {
     package var source: SharedSource
     package var upload: MultipartUploadReference
     package var number: UInt16
-    /// The proposer has found it in the source, and the revision proves that the source still has these bytes. So the state
-    /// machine need not decode a manifest of 10,000 parts for each of them.
+    /// The proposer has found it in the source. The revision proves that the source still has these bytes, though a move may have
+    /// given it another body. So the state machine checks only that something uses this one, and decodes no manifest.
     package var body: StoredBody
     /// These three are as in `PutPart`.
     package var etag: EntityTag

@@ -115,6 +115,8 @@ extension MetadataStateMachine {
         let oldSize = old?.record.size ?? 0
         try requireRoom(in: bucket, bytes: Int(size) - Int(oldSize), objects: 0, writer)
 
+        // This comes first, because the old part may be the last user of the same body.
+        if source != nil, case .stored(let stored, _) = request.body { try share(stored.id, asCopy: true, &writer) }
         if let old {
             let part = LoadedPart(key: key, number: request.number, record: old.record, contribution: old.contribution)
             try releaseContent(of: part, request.upload.uploadID, upload.key, in: bucket, context, &writer, &effects)
@@ -139,11 +141,7 @@ extension MetadataStateMachine {
             try refer(to: Array(description.readableBytesView), account: bucket.owner, &writer)
         case .stored(let stored, _):
             record.location = .stored(stored.id)
-            if source == nil {
-                try addReference(to: stored, from: .part(key: key), &writer, &effects)
-            } else {
-                try share(stored.id, asCopy: true, &writer)
-            }
+            if source == nil { try addReference(to: stored, from: .part(key: key), &writer, &effects) }
         }
         try charge(bucket, bytes: size &- oldSize, objects: 0, weight: record.weight - (old?.record.weight ?? 0), &writer)
         writer.put(record.encode(), for: key, in: KeySchema.parts, replacing: old?.contribution)

@@ -44,7 +44,8 @@ final class SimulatedCopies: SimulatedFeature {
             let completion = CompleteMultipartUpload(
                 upload: upload, parts: [CompletedPart(number: 1, etag: .tag(etag), checksum: nil)])
             let end: MetadataChange = simulation.taskRandom.chance(1, in: 3) ? .abortMultipartUpload(upload) : completion.change
-            send([SharePart(source, upload: upload, number: 1, body: body, etag: etag).change, end])
+            let part = SharePart(source, upload: upload, number: 1, body: body, etag: etag).change
+            send(simulation.taskRandom.chance(1, in: 2) ? [part, part, end] : [part, end])
         }
     }
 
