@@ -1,6 +1,7 @@
 import Authorization
 import MetadataState
 import NIOHTTP1
+import S3API
 import SharedOperations
 import Synchronization
 import Testing
@@ -124,6 +125,18 @@ struct CopyObjectTests {
         #expect(after.headers.first(name: "x-amz-meta-b") == "2" && !after.headers.contains(name: "x-amz-meta-a"))
         #expect(service.engine.state.withLock { $0.updatesInPlace } == 1)
         try await service.engine.expectBodies(1)
+    }
+
+    @Test("What a plain copy resets is no change of metadata, which would keep an object's data key")
+    func otherMetadata() {
+        var source = StoredAttributes()
+        source.storageClass = "GLACIER_IR"
+        source.websiteRedirectLocation = "/there"
+        source.accessControlList = "a list"
+        var copy = StoredAttributes()
+        #expect(!copy.hasOtherMetadata(than: source))
+        copy.contentType = "text/plain"
+        #expect(copy.hasOtherMetadata(than: source))
     }
 
     @Test("A copy onto itself with versioning makes a version; an old version is restored without REPLACE")

@@ -52,7 +52,7 @@ extension S3Operations {
         }
         // Encrypting or moving an object in place must not bring its old bytes back over a newer write.
         let isGuarded = isItself && conditions.isEmpty && (protection != nil || info.isEncrypted || changesStore(info, options))
-        let changesMetadata = isItself && attributes != info.attributes
+        let changesMetadata = isItself && attributes.hasOtherMetadata(than: info.attributes)
 
         func description(_ request: S3Request, _ isRepeated: Bool) async throws(S3Error) -> PutDescription {
             if isRepeated {

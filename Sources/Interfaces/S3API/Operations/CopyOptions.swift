@@ -1,5 +1,5 @@
 import Authorization
-import MetadataState
+package import MetadataState
 import NIOHTTP1
 
 /// What a CopyObject changes on the way.
@@ -69,7 +69,7 @@ struct CopyOptions: Sendable {
     }
 
     /// Whether clients get what they expect of a copy if it keeps the source's entity tag, parts and data key.
-    /// - Parameter changesMetadata: it is a copy onto itself with other attributes.
+    /// - Parameter changesMetadata: it is a copy onto itself with other metadata or tags.
     func mayShare(_ source: ObjectInfo, changesMetadata: Bool, as encryption: EncryptionKind?) -> Bool {
         guard source.protection?.encryption?.kind == encryption else { return false }
         let isCarried = sharedChecksum(of: source) != nil
@@ -83,5 +83,16 @@ struct CopyOptions: Sendable {
     /// The algorithm that must be computed over the bytes; `nil`: neither request nor source has one, or the checksum is carried.
     func computedAlgorithm(of source: ObjectInfo) -> ChecksumAlgorithm? {
         carriedChecksum(of: source) == nil ? checksumAlgorithm ?? source.checksum?.algorithm : nil
+    }
+}
+
+extension StoredAttributes {
+    /// Ignores what even a plain copy resets. So a copy differs from its source only if it says REPLACE for its metadata or tags.
+    package func hasOtherMetadata(than source: StoredAttributes) -> Bool {
+        var rest = self
+        rest.accessControlList = source.accessControlList
+        rest.storageClass = source.storageClass
+        rest.websiteRedirectLocation = source.websiteRedirectLocation
+        return rest != source
     }
 }
