@@ -87,6 +87,7 @@ final class BackupBed: Sendable {
         node.replica.raft.electionTicks = 10
         var configuration = ReplicatedEngineConfiguration(node: node, objectDataPath: path("\(name)/mx"))
         configuration.reservedByteCount = 0
+        configuration.outside = outside
         let engine = try ReplicatedEngine(configuration)
         do {
             _ = try await engine.start()

@@ -1,7 +1,10 @@
 import Backup
+import BodyIdentity
 import Engines
+import KeyValueStore
 import MetadataState
 import NIOCore
+import Replication
 import Testing
 
 @Suite("A restore decides by the bodies that exist", .timeLimit(.minutes(2)))
@@ -82,6 +85,38 @@ struct ProofTests {
         store.objects[key] = nil
         try await bed.restore(path, to: "restored")
         try await expectRestored(0, 1)
+    }
+
+    @Test("A shared body that moves have replaced is taken from the running cluster", arguments: [false, true])
+    func replacedBody(skipsLost: Bool) async throws {
+        let (bucket, content) = (BackupBed.bucket, pattern(300_000, seed: 1))
+        try await bed.withReplicated("source") { engine in
+            try await retry { try await engine.makeBucket() }
+            while engine.node.clusterVersion < .newest { try await Task.sleep(for: .milliseconds(10)) }
+            let old = try await engine.storeBody(content.count, seed: 1)
+            let made = try await engine.put("0", .stored(old))
+            let source = SharedSource(
+                bucket: bucket.name, key: try ObjectKey(Array("0".utf8)), versionID: made.versionID, revision: made.revision)
+            _ = try await engine.write(
+                ShareObject(source, bucket: bucket, key: try ObjectKey(Array("1".utf8)), owner: BackupBed.owner))
+            _ = try await engine.createSnapshot(to: path, withData: false)
+
+            _ = try await engine.verifiedStore("far")
+            _ = try await engine.write(OutsideChange.place(bucket: bucket.name, .store("far"), move: true))
+            while try await engine.write(OutsideChange.advanceJob(bucket: bucket.name)) == 1 {}
+            let reader = MetadataReader(try await engine.view(.linearizable).snapshot, tier: .all)
+            let users = try reader.moves(after: nil, countMax: 9).compactMap(\.user)
+            #expect(users.count == 2)
+            for user in users {
+                let new = try await engine.storeBody(content.count, seed: 1)
+                _ = try await engine.write(ReplaceBody(old.body.id, of: user, by: new.body, holders: new.holders))
+            }
+            // The engine may have been faster.
+            try? engine.loseFiles(of: [old.body.id])
+
+            _ = try await engine.restorer.start(path, skipsLost: skipsLost).value.get()
+            for key in ["0", "1"] { try await engine.expect(content, at: key) }
+        }
     }
 
     @Test("A store that counts as empty for lack of its marker is named")

@@ -210,9 +210,13 @@ private func decoded<Record>(
     func keysAsValues() throws {
         let key: [UInt8] = [1, 2, 3]
         #expect(try decoded(CompletedRecord(versionKey: key).encode(), CompletedRecord.decode).versionKey == key)
+        var replacement = BodyReference(.version(key: key), length: 7)
+        replacement.original = BodyID(origin: 1, sequence: 2)
+        let pinned: [UInt8] = [4, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 2, 0, 7, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3]
+        #expect(replacement.encode() == pinned)
         for reference in [
             BodyReference(.version(key: key), length: 1 << 40), BodyReference(.part(key: key), length: 0),
-            BodyReference(.versions(count: 1 << 33), length: 7),
+            BodyReference(.versions(count: 1 << 33), length: 7), replacement,
         ] {
             #expect(try decoded(reference.encode(), BodyReference.decode) == reference)
         }

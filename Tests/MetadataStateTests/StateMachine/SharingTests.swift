@@ -200,6 +200,74 @@ extension ApplyHarness {
         #expect(try harness.storedBodyIDs() == [])
     }
 
+    @Test("A part that is the last user of its body can be copied again")
+    func repeatedPart() throws {
+        var harness = try harness(parts: 0)
+        let id = OutsideID(high: 1, low: 1)
+        try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
+        let (source, upload) = (try harness.source(), try harness.begin("p"))
+        try harness.make(part(source, upload, 1))
+        try harness.queueBodies(of: "b", to: .store("far"))
+        let moves = try harness.reader.moves(after: nil, countMax: 9)
+        let ofSource = try #require(moves.first { if case .version? = $0.user { true } else { false } })
+        let replacement = try harness.replacement(for: ofSource)
+        try harness.make(replacement.change)
+        try harness.make(.outside(.place(bucket: "b", .local, move: false)))
+        try harness.make(part(source, upload, 1))
+        try harness.expectConsistent()
+        #expect(try harness.reader.objects(needing: [Self.body.id]).count == 1)
+    }
+
+    @Test("An earlier state's bodies are recognized after moves have replaced them", arguments: [0, 2, 17] as [UInt16])
+    func twins(parts: UInt16) throws {
+        var harness = try copied(parts: parts)
+        let (saved, ids) = (harness.reader, try harness.storedBodyIDs())
+        #expect(try harness.reader.twins(of: ids, in: saved).isEmpty)
+        for bucket in ["b", "c"] { try harness.queueBodies(of: bucket, to: .store("far")) }
+        try harness.finishMoves()
+        let twins = try harness.reader.twins(of: ids, in: saved)
+        for id in ids {
+            let originals = try twins[id, default: []].map { try harness.reader.original(of: $0) }
+            #expect(originals == [id, id])
+        }
+    }
+
+    @Test("An encrypted version is the same content after a move has replaced its body")
+    func encryptedContent() throws {
+        var harness = try harness(parts: 0)
+        let id = OutsideID(high: 1, low: 1)
+        try harness.make(.outside(.register(store: "far", id: id, lineage: id)))
+        let length = CipherLayout.storedSize(of: 1 << 20, isEncrypted: true)
+        try harness.make(Sample.put("k", body: Sample.stored(2, length: length), protection: Sample.encrypted))
+        let request = ShareObject(
+            try harness.source(), bucket: Sample.reference("c"), key: Sample.key("k"), owner: Sample.owner,
+            protection: Sample.encrypted)
+        try harness.make(request.change)
+        let version = try harness.reader.version(of: Sample.key("k"), id: nil, in: harness.bucket())
+        let key = try #require(version.record.protection?.encryption?.key)
+        let place = RewrapKey(
+            bucket: Sample.reference("b"), key: Sample.key("k"), isUpload: false, position: version.position, expected: key,
+            new: key)
+        try harness.queueBodies(of: "b", to: .store("far"))
+        try harness.finishMoves()
+        #expect(try harness.places(of: "k", in: "b") == ["far"])
+        #expect(try harness.reader.encryptedContent(at: place)?.identities == [.body(Sample.bodyID(2))])
+    }
+
+    @Test("Decoded content tells the same body for a part as the manifest")
+    func cachedPart() throws {
+        let harness = try harness(parts: 100)
+        let (reader, source, bucket) = (harness.reader, try harness.source(), try harness.bucket())
+        let version = try reader.version(of: Sample.key("k"), id: nil, in: bucket)
+        let manifest = try reader.manifest(of: version)
+        let content = try reader.content(of: version, manifest: manifest)
+        let parts = reader.info(version, manifest: manifest, in: bucket).parts
+        for number: UInt16 in 0...101 {
+            let bodies = try reader.sharableBodies(of: source, part: number, into: "c")
+            #expect(content.storedBody(ofPart: number, among: parts) == bodies.first)
+        }
+    }
+
     @Test("A pending move follows a rename", arguments: [0, 2, 17] as [UInt16])
     func renaming(parts: UInt16) throws {
         var harness = try copied(parts: parts)

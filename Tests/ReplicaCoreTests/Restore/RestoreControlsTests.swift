@@ -1,7 +1,9 @@
+import BodyIdentity
 import InMemoryStorage
 import KeyValueStore
 import MetadataState
 import NIOCore
+import Raft
 import ReplicaCore
 import ReplicaTestKit
 import Testing
@@ -37,7 +39,9 @@ extension RestoreBench {
 
     @discardableResult
     fileprivate mutating func make(_ change: MetadataChange) throws -> MetadataReply {
-        let result = try operation(3, MetadataOperation(opID: 1, timestamp: 1000, change: change).encoded)
+        var proposed = MetadataOperation(opID: 1, timestamp: 1000, change: change)
+        if change.storedBody?.id.isBornOutside == false { proposed.bodyHolders = ApplyBench.nodes.map(\.rawValue) }
+        let result = try operation(3, proposed.encoded)
         guard case .applied(.change(let outcome))? = result else { throw UnexpectedResult(result: "not applied") }
         return try outcome.get()
     }
@@ -83,6 +87,41 @@ struct RestoreControlsTests {
             let conflict = try #require(try live.conflict(with: saved))
             #expect(conflict.reason == .missing && conflict.bucket == bucket.name && conflict.key == key)
         }
+    }
+
+    @Test("A version is the same after a move has replaced its shared body, but not with another cluster's body")
+    func movedBody() throws {
+        func bench(origin: UInt64) throws -> RestoreBench {
+            var bench = try RestoreBench(version: .sharedCopies)
+            try bench.make(.setBucketLock(SetBucketLock(bucket: bucket)))
+            try bench.make(CountExternalBodies().change)
+            let body = StoredBody(id: BodyID(origin: origin, sequence: 1), length: 1 << 20)
+            let put = PutObject(
+                bucket: bucket, key: key, body: .stored(body, holders: []), etag: etag, owner: owner,
+                protection: ObjectProtection(lock: held))
+            guard case .put(let made) = try bench.make(put.change) else {
+                throw RestoreBench.UnexpectedResult(result: "not put")
+            }
+            let source = SharedSource(bucket: bucket.name, key: key, versionID: made.versionID, revision: made.revision)
+            try bench.make(ShareObject(source, bucket: bucket, key: key, owner: owner).change)
+            return bench
+        }
+        var live = try bench(origin: 1)
+        let store = OutsideID(high: 1, low: 1)
+        try live.make(.outside(.register(store: "far", id: store, lineage: store)))
+        try live.make(.outside(.place(bucket: bucket.name, .store("far"), move: true)))
+        var reader: MetadataReader<InMemoryStore.Snapshot> { MetadataReader(live.store.makeSnapshot(), tier: .all) }
+        while try reader.outsideState()?.jobCount != 0 { try live.make(.outside(.advanceJob(bucket: bucket.name))) }
+        let (moves, state) = (try reader.moves(after: nil, countMax: 9), try reader.outsideState())
+        #expect(moves.count == 2)
+        for (number, move) in moves.enumerated() {
+            let new = StoredBody(id: BodyID(origin: 7, sequence: UInt64(number + 1)).bornOutside, length: move.body.length)
+            try live.make(
+                .outside(.reserve(new.id, store: "far", lineage: try #require(state).lineage, nonce: 1, forMove: false)))
+            try live.make(ReplaceBody(move.body.id, of: try #require(move.user), by: new).change)
+        }
+        #expect(try live.conflict(with: bench(origin: 1)) == nil)
+        #expect(try live.conflict(with: bench(origin: 2))?.reason == .missing)
     }
 
     @Test("A change of access that the file does not respect refuses the replacement, and the preparation goes on")

@@ -84,19 +84,36 @@ package struct LockConflict: Hashable, Sendable {
     }
 
     /// The same version in the snapshot. Its id does not prove that: another cluster gives out the same ids, and a version whose
-    /// body was lost leaves its id to a delete marker. Tags, the ACL and the wrapping of the data key may change under a lock.
+    /// body was lost leaves its id to a delete marker. Tags, the ACL and the wrapping of the data key may change under a lock,
+    /// and a move may replace its bodies.
     private static func copy(
         of record: VersionRecord, at key: [UInt8], _ live: MetadataReader<some KeyValueReader>,
         _ snapshot: MetadataReader<some KeyValueReader>
     ) throws(MetadataReadError) -> VersionRecord? {
         guard let copy = try snapshot.record(key, in: KeySchema.objects, VersionRecord.decode),
             copy.flags.union(.hasProtection) == record.flags, copy.modifiedMilliseconds == record.modifiedMilliseconds,
-            copy.size == record.size, copy.etag == record.etag, copy.bodyHash == record.bodyHash, copy.bodyID == record.bodyID
+            copy.size == record.size, copy.etag == record.etag, copy.bodyHash == record.bodyHash
         else { return nil }
+        // Equal flags mean that both have a body, or neither.
+        if let body = record.bodyID, let saved = copy.bodyID {
+            let original = try live.original(of: body)
+            guard try snapshot.original(of: saved) == original else { return nil }
+        }
         guard record.flags.contains(.hasManifest) else { return copy }
-        let parts = try live.manifest(at: key)
-        let savedParts = try snapshot.manifest(at: key)
+        let parts = try originalManifest(at: key, live)
+        let savedParts = try originalManifest(at: key, snapshot)
         return parts == savedParts ? copy : nil
+    }
+
+    private static func originalManifest(
+        at key: [UInt8], _ state: MetadataReader<some KeyValueReader>
+    ) throws(MetadataReadError) -> ManifestRecord? {
+        guard var manifest = try state.manifest(at: key) else { return nil }
+        for index in manifest.parts.indices {
+            guard case .stored(let id) = manifest.parts[index].record.location else { continue }
+            manifest.parts[index].record.location = .stored(try state.original(of: id))
+        }
+        return manifest
     }
 
     private static func weakening(of lock: ObjectLock, to saved: ObjectLock?, _ passed: UInt64) -> Reason? {

@@ -12,6 +12,8 @@ struct BodyFinder: Sendable {
     let skipsLost: Bool
     /// False if only the verdict matters.
     var copies = true
+    /// For bodies of the running state, the saved ones that have the same bytes. What is found goes to the nodes under those ids.
+    var savedIDs: [BodyID: BodyID] = [:]
 
     /// - Throws: if what it has found cannot be written to the nodes.
     func run(_ search: BodySearch, _ holding: BodyHolding?) async throws(EngineError) -> BodySearch {
@@ -41,14 +43,16 @@ struct BodyFinder: Sendable {
 
     private func lookOnNodes(_ search: BodySearch, _ holding: BodyHolding?) async throws(EngineError) -> BodySearch.Answer {
         guard let cluster, let holding else { return .missing }
-        if holding.isOnQuorum, !search.mustRead(.nodes) { return .whole }
+        let savedID = savedIDs[search.body.id]
+        let isKept = holding.isOnQuorum && (savedID == nil || !copies)
+        if isKept, !search.mustRead(.nodes) { return .whole }
         var absence = BodySearch.Answer.missing
         if skipsLost, let node = holding.silentNodes.first {
             absence = .unknown(reason: "node \(node) has not said which bodies it has. Start it or remove it")
         }
         guard holding.isOnAny else { return absence }
         let (reader, body) = (cluster.makeReader(), search.body)
-        return try await writing(body.id, isWanted: !holding.isOnQuorum) { writer async throws(EngineError) in
+        return try await writing(savedID ?? body.id, isWanted: !isKept) { writer async throws(EngineError) in
             var offset: UInt64 = 0
             while offset < body.length {
                 let count = Int(min(body.length - offset, UInt64(Self.chunkByteCount)))
@@ -104,8 +108,9 @@ struct BodyFinder: Sendable {
         _ segments: CopySegments, _ source: BodySearch.Source, _ search: BodySearch
     ) async throws(EngineError) -> BodySearch.Answer {
         let copy = segments.copy
+        if copies, let savedID = savedIDs[copy.body] { return try await sendToNodes(segments, as: savedID) }
         let isCopied = copies && source == .unclaimed(copy)
-        if isCopied, returnsToNodes(search) { return try await sendToNodes(segments) }
+        if isCopied, returnsToNodes(search) { return try await sendToNodes(segments, as: copy.body) }
         do throws(OutsideStoreError) {
             guard isCopied else {
                 return try await segments.isWhole(readsAll: copies && search.mustRead(source)) ? .whole : .missing
@@ -115,8 +120,8 @@ struct BodyFinder: Sendable {
         } catch { return await stores.failed(copy.store, error) }
     }
 
-    private func sendToNodes(_ segments: CopySegments) async throws(EngineError) -> BodySearch.Answer {
-        try await writing(segments.copy.body) { writer async throws(EngineError) in
+    private func sendToNodes(_ segments: CopySegments, as id: BodyID) async throws(EngineError) -> BodySearch.Answer {
+        try await writing(id) { writer async throws(EngineError) in
             for segment in 0..<segments.layout.count {
                 let blocks: [ByteBuffer]?
                 do throws(OutsideStoreError) { blocks = try await segments.read(segment)?.blocks } catch {

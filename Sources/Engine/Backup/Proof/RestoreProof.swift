@@ -150,6 +150,9 @@ package struct RestoreProof: Sendable {
         for start in stride(from: 0, to: ids.count, by: pageCount) {
             missing += try await settle(Array(ids[start...].prefix(pageCount)), in: snapshot, listed: listed, &marked)
         }
+        let rescued = try await takeTwins(of: missing.map(\.id) + marked)
+        missing.removeAll { rescued.contains($0.id) }
+        marked.subtract(rescued)
         if !missing.isEmpty {
             try await finder.stores.confirmMarkers()
             findings.unmarkedStores = await finder.stores.unmarked
@@ -163,6 +166,32 @@ package struct RestoreProof: Sendable {
         }
         if !missing.isEmpty { try await amend(lost.map(StateAmendment.giveUp) + [.finishPartTasks]) }
         lost += try await objects(needing: marked)
+    }
+
+    /// Moves give the users of a shared body new ones, so the running state may have the bytes of a lost body under other ids.
+    ///
+    /// - Returns: the bodies that the nodes have again.
+    private mutating func takeTwins(of ids: [BodyID]) async throws(BackupError) -> Set<BodyID> {
+        guard !ids.isEmpty, let running = try await Self.view(of: finder.cluster)?.snapshot else { return [] }
+        var open = try await read { saved throws(MetadataReadError) in
+            try MetadataReader(running, tier: .all).twins(of: ids, in: saved)
+        }
+        var rescued: Set<BodyID> = []
+        while !open.isEmpty {
+            var proof = self
+            for (id, twins) in Array(open.prefix(pageCount)) where proof.finder.savedIDs[twins[0]] == nil {
+                proof.finder.savedIDs[twins[0]] = id
+                open[id] = twins.count > 1 ? Array(twins.dropFirst()) : nil
+            }
+            let savedIDs = proof.finder.savedIDs
+            let searches = try await proof.search(Array(savedIDs.keys), in: running)
+            let found: [BodyID] = searches.filter { $0.step != .lost }.compactMap { savedIDs[$0.body.id] }
+            try await amend(found.map { .useFiles($0) })
+            for id in found { open[id] = nil }
+            rescued.formUnion(found)
+        }
+        findings.rescuedCount += rescued.count
+        return rescued
     }
 
     private func objects(needing ids: Set<BodyID>) async throws(BackupError) -> [LostObject] {

@@ -94,7 +94,7 @@ extension CoordinatedEngine {
     ) async throws(EngineError) -> [StoredBody] {
         guard runs(.sharedCopies) else { return [] }
         let found = try await read(.eventual) { reader throws(MetadataReadError) -> [StoredBody] in
-            try reader.metadata.sharableBodies(of: source, part: part, into: bucket)
+            try reader.sharableBodies(of: source, part: part, into: bucket)
         }
         let probes = Probe.all(for: nil, [Replacement.Needs(bodies: found)], makeBodyReader(for: .backup))
         // Copying the bytes reports what is wrong with them.

@@ -36,7 +36,7 @@ extension S3Operations {
         ) async throws(S3Error) -> PutPart {
             let upload = try request.facts.uploadReference()
             if isRepeated { _ = try await objects.startedUpload(upload, request.facts) }
-            let md5 = hasher.etag ?? digests.carriedETag ?? info.etag
+            guard let md5 = hasher.etag ?? digests.carriedETag else { preconditionFailure("the MD5 is carried or computed") }
             let checksum = digests.carriedChecksum ?? hasher.objectChecksum
             return PutPart(
                 upload: upload, number: number, body: body, etag: cipher?.etag(for: md5) ?? md5,

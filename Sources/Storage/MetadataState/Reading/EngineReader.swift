@@ -47,8 +47,12 @@ package struct EngineReader {
 
     private var replacedPartCount: UInt64 { view.outside?.replacedPartCount ?? 0 }
 
+    func cacheEntry(of version: FoundVersion) -> PartCache.Entry? {
+        view.parts.entry(of: version).flatMap { $0.replacedPartCount == replacedPartCount ? $0 : nil }
+    }
+
     private func cached(_ version: FoundVersion, in bucket: BucketRecord) -> (info: ObjectInfo, content: ObjectContent)? {
-        guard let entry = view.parts.entry(of: version), entry.replacedPartCount == replacedPartCount else { return nil }
+        guard let entry = cacheEntry(of: version) else { return nil }
         var info = metadata.info(version, manifest: nil, in: bucket)
         info.parts = entry.parts
         return (info, entry.content)

@@ -1,3 +1,5 @@
+package import BodyIdentity
+
 /// The value of "counters" + bucket id: what the bucket holds, exact at all times.
 package struct BucketCounters: Hashable, Sendable {
     package static let layoutVersion: UInt8 = 1
@@ -180,6 +182,8 @@ package struct BodyReference: Hashable, Sendable {
     package var copy: OutsideCopy?
     /// A copy has shared it, so its users move separately. It is cleared when only one is left.
     package var isCopied = false
+    /// The first body that had these bytes, if a move has made this one. It need not exist any more.
+    package var original: BodyID?
 
     package init(_ owner: Owner, length: UInt64) {
         self.owner = owner
@@ -195,15 +199,22 @@ package struct BodyReference: Hashable, Sendable {
     package static let layoutVersion: UInt8 = 2
     /// Of a reference with a copy.
     package static let outsideLayoutVersion: UInt8 = 3
+    /// Precedes the original, which a reference of another layout follows.
+    package static let replacementLayoutVersion: UInt8 = 4
     package static let versionCode: UInt8 = 0
     package static let partCode: UInt8 = 1
     package static let versionsCode: UInt8 = 2
     package static let copiesCode: UInt8 = 3
 
     package func encode() -> [UInt8] {
-        var bytes: [UInt8] = [Self.layoutVersion]
+        var bytes: [UInt8] = []
+        if let original {
+            bytes.append(Self.replacementLayoutVersion)
+            bytes.appendLittleEndian(original.origin)
+            bytes.appendLittleEndian(original.sequence)
+        }
+        bytes.append(copy == nil ? Self.layoutVersion : Self.outsideLayoutVersion)
         if let copy {
-            bytes = [Self.outsideLayoutVersion]
             bytes.appendFlag(isLocal)
             copy.append(to: &bytes)
         }
@@ -227,13 +238,19 @@ package struct BodyReference: Hashable, Sendable {
 
     package static func decode(_ bytes: RawSpan) throws(RecordDamage) -> BodyReference {
         var reader = RecordReader("BodyReference")
-        let layout = try reader.readUInt8(bytes)
-        if layout == layoutVersion { return try readOwner(&reader, bytes) }
-        guard layout == outsideLayoutVersion else { throw RecordDamage("BodyReference", "its layout version is unknown") }
-        let isLocal = try reader.readFlag(bytes)
-        let copy = try OutsideCopy(&reader, bytes)
+        var layout = try reader.readUInt8(bytes)
+        var (original, isLocal, copy) = (BodyID?.none, true, OutsideCopy?.none)
+        if layout == replacementLayoutVersion {
+            original = try reader.readBodyID(bytes)
+            layout = try reader.readUInt8(bytes)
+        }
+        if layout != layoutVersion {
+            guard layout == outsideLayoutVersion else { throw RecordDamage("BodyReference", "its layout version is unknown") }
+            isLocal = try reader.readFlag(bytes)
+            copy = try OutsideCopy(&reader, bytes)
+        }
         var reference = try readOwner(&reader, bytes)
-        (reference.isLocal, reference.copy) = (isLocal, copy)
+        (reference.original, reference.isLocal, reference.copy) = (original, isLocal, copy)
         return reference
     }
 

@@ -40,6 +40,7 @@ package protocol KeyProbe: Sendable {
 package struct EncryptedContent: Sendable {
     /// Equal only for the same ciphertext, and so for the same data key, under any name and in any state.
     package enum Identity: Hashable, Sendable {
+        /// See `MetadataReader.original`.
         case body(BodyID)
         case inline(hash: UInt64, EntityTag)
         case upload(key: [UInt8], initiatedMilliseconds: UInt64)
@@ -66,7 +67,8 @@ extension MetadataReader {
             body = try manifest(at: key)?.parts.compactMap(\.record.storedBodyID)
                 .first
         }
-        let identity: EncryptedContent.Identity = body.map { .body($0) } ?? .inline(hash: version.bodyHash, version.etag)
+        var identity = EncryptedContent.Identity.inline(hash: version.bodyHash, version.etag)
+        if let body { identity = .body(try original(of: body)) }
         let object = LostObject(
             bucket: place.bucket.name, key: place.key, kind: .version(version.flags.versionID(at: place.position)),
             size: version.size, modifiedMilliseconds: version.modifiedMilliseconds)
@@ -84,7 +86,9 @@ extension MetadataReader {
         ]
         var parts = try cursor(in: KeySchema.parts, from: KeySchema.part(id, 0), to: KeySchema.part(id, .max))
         while parts.isValid, identities.count == 1 {
-            if let body = try parts.decodeValue(PartRecord.decode).storedBodyID { identities.insert(.body(body)) }
+            if let body = try parts.decodeValue(PartRecord.decode).storedBodyID {
+                identities.insert(.body(try original(of: body)))
+            }
             try parts.step()
         }
         let object = LostObject(

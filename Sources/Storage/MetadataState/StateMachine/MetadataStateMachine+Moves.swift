@@ -127,7 +127,9 @@ extension MetadataStateMachine {
             owner = .version(key: key)
         case .part(let upload, let number): try replace(old, by: new.id, inPart: number, of: upload, &writer)
         }
+        let original: BodyID = try requireReference(old, writer).record.original ?? old
         try addReference(to: new, from: owner, &writer, &effects)
+        try updateReference(new.id, &writer) { $0.original = original }
         try removeReference(to: old, from: user, &writer, &effects)
         return .done
     }
