@@ -71,7 +71,7 @@ def test_another_account_gets_files_of_its_own(own_server, s3):
     assert read(bob, "theirs", "copy") == BODY
 
 
-@pytest.mark.parametrize("algorithm,shares", [(None, True), ("SHA1", True), ("CRC32C", True), ("SHA256", False)])
+@pytest.mark.parametrize("algorithm,shares", [(None, True), ("SHA1", True), ("CRC32C", False), ("SHA256", False)])
 def test_a_copy_of_a_multipart_object_keeps_its_parts_if_its_checksum_allows(own_server, s3, algorithm, shares):
     s3.upload_fileobj(io.BytesIO(BODY), "first", "source", {"ChecksumAlgorithm": "SHA1"}, Config=in_parts(5 * MIB))
     source = s3.head_object(**SOURCE, ChecksumMode="ENABLED")

@@ -73,8 +73,8 @@ struct CopyOptions: Sendable {
     func mayShare(_ source: ObjectInfo, changesMetadata: Bool, as encryption: EncryptionKind?) -> Bool {
         guard source.protection?.encryption?.kind == encryption else { return false }
         let isCarried = sharedChecksum(of: source) != nil
-        // Of all its bytes, an object with parts can have only a CRC.
-        if !source.parts.isEmpty, !isCarried, checksumAlgorithm?.supports(.fullObject) == false { return false }
+        // Its parts would keep the checksums of another algorithm.
+        if !source.parts.isEmpty, !isCarried, checksumAlgorithm != nil { return false }
         guard let encryption else { return true }
         // Copying is how an object gets a new data key. And a data key masks only one checksum.
         return changesMetadata && (encryption == .managed || isCarried)
