@@ -1,6 +1,7 @@
 package import BodyIdentity
 import FileAccess
 package import NIOCore
+import NIOPosix
 import Synchronization
 
 /// Writes one body, batch by batch, on the store's pool. Each batch is one job. The first job also creates the file and the last one
