@@ -80,6 +80,7 @@ def test_a_hanging_disk_holds_up_neither_the_peers_nor_the_rest_of_its_node(star
     wait_until(lambda: sick.status()["disks"][0]["free_bytes"] != free, PATIENCE, "the other directories are still measured")
 
     wait_until(lambda: serves(leader, BODY) and "its disk failed" in leader.log(), PATIENCE, "uploads no longer wait for the node")
+    assert put(sick, "/files/refused", BODY).status == 503
     assert sick.stop() == 1 and "exiting without a clean shutdown" in sick.log()
 
 

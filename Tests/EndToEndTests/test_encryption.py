@@ -173,6 +173,10 @@ def test_only_new_metadata_keeps_an_encrypted_body(node, s3, bucket, kind):
     head = s3.head_object(Bucket=bucket, Key="k", ChecksumMode="ENABLED", **READING[kind])
     assert (head["ContentType"], head["ChecksumCRC32"], shown(head)) == ("a/b", checksum, SHOWN[kind])
     assert written("k") == written("other") == 1
+    # A plain copy drops the redirect, but is still the way to a new data key.
+    s3.put_object(Bucket=bucket, Key="k", Body=DATA, WebsiteRedirectLocation="/elsewhere", **WRITING[kind])
+    bodies.wait_for_same_bodies([node])
+    assert written("k") == 1
 
 
 def test_a_stream_that_began_before_the_default_is_not_stored_as_plaintext(node, s3, bucket):

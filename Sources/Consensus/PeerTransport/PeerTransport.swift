@@ -103,12 +103,15 @@ package final class PeerTransport: @unchecked Sendable {
                 lanes: [.snapshot, .body], isBulk: true, bulk: nil, identity: identity, eventLoop: $0,
                 settings: settings, tls: tls, logger: logger)
         }
+        // The stripes share a slow link, on which a proxy can keep one of them waiting for long. A lost peer ends them anyway.
+        var patient = settings
+        patient.stallMilliseconds *= 6
         let batchLane = batchLoops.map { loops in
             BatchLane(
                 (0..<PeerOpening.stripeCount).map { stripe in
                     PeerTransport(
                         lanes: [.batch], stripe: stripe, isBulk: true, bulk: nil, identity: identity, eventLoop: loops.next(),
-                        settings: settings, tls: tls, logger: logger)
+                        settings: patient, tls: tls, logger: logger)
                 })
         }
         self.init(

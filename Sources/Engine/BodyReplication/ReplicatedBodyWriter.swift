@@ -46,6 +46,9 @@ final class ReplicatedBodyWriter: ObjectBodyWriter {
     ) async throws(EngineError) {
         let waiting = Phase.disk.enter()
         defer { waiting.end() }
+        guard !exchange.store.diskHealth.isStuck else {
+            throw EngineError(.unavailable, "this node's disk for large bodies hangs")
+        }
         isCopy = id != nil
         let (store, id) = (exchange.store, id ?? exchange.store.makeID())
         let lackOfSpace: ObjectDataWriter.SpaceCheck = exchange.reserve.lackOfSpaceForBody

@@ -86,7 +86,7 @@ struct CopyObjectTests {
 
     @Test("Damage that a sample misses keeps a copy from replacing an object")
     func damagedReplacement() async throws {
-        let service = try await service(3_000_000)
+        let service = try await service(17_000_000)
         // This gives the source a checksum, as every real upload has. Without one, a copy reads all bytes to compute it.
         try await service.send(.PUT, "/bucket/summed", ["x-amz-copy-source": "/bucket/source"])
         try service.engine.damageBody(at: 1_000_000)

@@ -53,7 +53,9 @@ private enum Probe: Sendable {
                 switch replacements?[place].source {
                 case nil: size <= copiedByteCountMax
                 case .successor?: size <= wholeByteCountMax
-                case .object?, .copy?, .upload?: size <= min(wholeByteCountMax, budget)
+                // Its client knows that a copy can take long.
+                case .copy?: true
+                case .object?, .upload?: size <= min(wholeByteCountMax, budget)
                 }
             if isWhole {
                 budget -= min(budget, size)
