@@ -6,7 +6,6 @@ import os
 
 import pytest
 from boto3.s3.transfer import TransferConfig
-
 from support.clients import make_client
 from support.server import wait_for
 
