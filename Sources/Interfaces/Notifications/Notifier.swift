@@ -29,7 +29,8 @@ package struct Notifier<Engine: CoordinatedEngine>: Sendable {
                 if delivery == nil { delivery = try await Delivery(target, self, context) }
                 return try await delivery?.step() ?? .idle
             } catch {
-                end(&delivery, to: target)
+                // A stop interrupts the reading of the feed, and must still save the position.
+                if !Task.isCancelled { end(&delivery, to: target) }
                 throw error
             }
         } standBy: { delivery in
