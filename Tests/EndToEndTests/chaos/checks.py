@@ -78,6 +78,14 @@ def check_bodies(cluster, nodes, history, load):
     """On every node each key of a large body has what it may have, the same, and each disk has its bodies, whole, and no others."""
     aborted = abort_uploads(nodes[0])
     clients, present, files, total = [node.client(timeout=60) for node in nodes], 0, 0, 0
+    # Whether a copy shares its source's files cannot be seen. Only one object of each content stays, and must be whole without the others.
+    contents = set()
+    for key in load.keys:
+        number = bodies.check(history, key, ask(clients[0], "GET", key.path))
+        if number is not None and number in contents:
+            wait_until(lambda key=key: clients[0].request("DELETE", key.path).status == 204, 30, f"{key.path} is deleted")
+            key.settle(None, 0)
+        contents.add(number)
     for key in load.keys:
         replies = [ask(client, "GET", key.path) for client in clients]
         found = {bodies.check(history, key, reply) for reply in replies}
