@@ -108,7 +108,12 @@ struct EngineFailureTests {
         let writer = try await engine.makeBodyWriter()
         available.withLock { $0 = 159 }
         let large = EngineBed.pattern(0, 5 << 20, seed: 1)
-        #expect(await code { try await writer.write(large) } == .noSpace)
+        // `write` returns while batches are in flight, so their failure may show only in `finish`.
+        let stopped = await code {
+            try await writer.write(large)
+            _ = try await writer.finish()
+        }
+        #expect(stopped == .noSpace)
         await writer.abort()
         #expect(await code { _ = try await engine.makeBodyWriter() } == .noSpace)
         try await engine.put("small", "fits")
