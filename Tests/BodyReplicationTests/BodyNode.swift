@@ -56,6 +56,7 @@ final class BodyNode: PeerTransportDelegate, BatchLaneDelegate, Sendable {
         settings.readMilliseconds = readMilliseconds
         settings.reception.silenceMilliseconds = 600_000
         settings.upload.stallMilliseconds = 600_000
+        settings.upload.patienceMilliseconds = 600_000
         let nodes = try (1...3).map { try BodyNode($0, state, settings, isFormer: formerNodes.contains($0), on: loop) }
         do {
             try await state.write(CreateBucket(name: "bucket", owner: owner, location: ""))

@@ -161,7 +161,8 @@ def test_a_put_waits_for_a_peer_that_is_about_to_connect(cluster, path):
     assert late.stop() == 0
     with PiecewisePut(receiver, path, len(body)) as upload:
         upload.send(body[:-1])
-        wait_until(lambda: half_written(receiver), 30, "the upload has begun")
+        # The file exists before the first batch is offered to the peers, but is written only afterwards.
+        wait_for_bytes(receiver, MIB)
         cluster.proxy.apply([{"from": receiver.number, "to": late.number, "hold": True}])
         try:
             late.start()

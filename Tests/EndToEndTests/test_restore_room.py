@@ -98,6 +98,8 @@ def test_the_bodies_that_a_member_lacks_count(site, tmp_path):
     roomy = cluster.node(1)
     assert put(roomy, "/files", b"").status == 200
     assert put(roomy, "/files/large", os.urandom(24 * MIB)).status == 200
+    # A put waits only for a quorum. A file that is still being written would give its space back after the disk is filled.
+    wait_until(lambda: bodies(cluster.node(3)), 60, "the body has arrived")
     back_up(roomy, path)
     assert roomy.client().request("DELETE", "/files/large").status == 204
     assert put(roomy, "/files/later", b"later").status == 200
