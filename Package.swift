@@ -355,7 +355,10 @@ let package = Package(
             ["Addresses", "OpenID", "Crypto", "CryptoExtras", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix"]),
         tests(
             "Tests/PeerTransportTests",
-            ["Addresses", "LogTestKit", "PeerTransport", "Crypto", "Logging", "NIOCore", "NIOEmbedded", "NIOPosix", "NIOSSL"]),
+            [
+                "Addresses", "LogTestKit", "PeerTransport", "RandomTestKit", "Crypto", "Logging", "NIOCore", "NIOEmbedded",
+                "NIOPosix", "NIOSSL",
+            ]),
         tests("Tests/ProgramMainTests", ["KeyValueStore", "ProgramMain", "ArgumentParser"]),
         tests(
             "Tests/PromotionCoreTests",

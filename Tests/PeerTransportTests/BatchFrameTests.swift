@@ -1,6 +1,7 @@
 import Crypto
 import NIOCore
 import PeerTransport
+import RandomTestKit
 import Testing
 
 @Suite("Frames of the batch lane")
@@ -24,20 +25,28 @@ struct BatchFrameTests {
         frames.flatMap { Array(buffer: $0.front) + Array(buffer: $0.rest) }
     }
 
-    private func decode(_ bytes: [UInt8], _ key: SymmetricKey?, step: Int = 1 << 20) -> (
-        payloads: [ByteBuffer], fault: PeerWireFault?
+    private func read(_ bytes: [UInt8], _ key: SymmetricKey?, step: Int) -> (
+        heads: [String], payloads: [ByteBuffer], fault: PeerWireFault?
     ) {
-        var (decoder, payloads) = (BatchFrameDecoder(key: key, byteCountMax: 8_192), [ByteBuffer]())
+        var (decoder, heads, payloads) = (BatchFrameDecoder(key: key, byteCountMax: 8_192), [String](), [ByteBuffer]())
         for start in stride(from: 0, to: bytes.count, by: step) {
             var input = ByteBuffer(bytes: bytes[start..<min(start + step, bytes.count)])
             do {
                 while let (head, payload) = try decoder.next(from: &input) {
-                    #expect(String(buffer: head) == "head \(payloads.count)")
+                    heads.append(String(buffer: head))
                     payloads.append(payload)
                 }
-            } catch { return (payloads, error) }
+            } catch { return (heads, payloads, error) }
         }
-        return (payloads, nil)
+        return (heads, payloads, nil)
+    }
+
+    private func decode(_ bytes: [UInt8], _ key: SymmetricKey?, step: Int = 1 << 20) -> (
+        payloads: [ByteBuffer], fault: PeerWireFault?
+    ) {
+        let (heads, payloads, fault) = read(bytes, key, step: step)
+        #expect(heads == heads.indices.map { "head \($0)" })
+        return (payloads, fault)
     }
 
     @Test(
@@ -85,6 +94,36 @@ struct BatchFrameTests {
             #expect(decode(altered + bytes, key).payloads.isEmpty)
             #expect(decode(Array(bytes[..<place]), key).payloads.isEmpty)
             #expect(decode(Array(bytes[..<place] + bytes[(place + 1)...]) + bytes, key).payloads.isEmpty)
+        }
+    }
+
+    /// In the place of a target in `Fuzz`, which has no AES-GCM.
+    @Test("Random damage never yields a frame that was not sent, except for a payload without TLS", arguments: [true, false])
+    func mutations(isSealed: Bool) {
+        let key = isSealed ? key : nil
+        let all = frames(key)
+        let (sent, starts) = (wire(all), all.indices.map { wire(Array(all[..<$0])).count })
+        for seed: UInt64 in 0..<5_000 {
+            var (random, bytes) = (SplitMix64(seed: seed), sent)
+            for _ in 0...random.below(3) {
+                // Most bytes are payload, so half of the changes aim at the lengths and heads.
+                let place = min(
+                    bytes.count, random.chance(50) ? random.pick(starts) + random.below(20) : random.below(sent.count))
+                let range = place..<min(bytes.count, place + 1 + random.below(random.pick([1, 8, 5_000])))
+                switch random.below(4) {
+                case 0: bytes.replaceSubrange(range, with: random.bytes(count: range.count))
+                case 1: bytes.replaceSubrange(range, with: repeatElement(random.pick([0, 255]), count: range.count))
+                case 2: bytes.removeSubrange(range)
+                default: bytes.insert(contentsOf: sent[random.pick(starts)...].prefix(range.count), at: place)
+                }
+            }
+            let (whole, pieces) = (read(bytes, key, step: 1 << 20), read(bytes, key, step: 1 + random.below(300)))
+            #expect(whole == pieces, "seed \(seed)")
+            for (place, (head, payload)) in zip(whole.heads, whole.payloads).enumerated() {
+                let number = Self.payloads.indices.first { head == "head \($0)" }
+                #expect(number.map { Self.payloads[$0].readableBytes } == payload.readableBytes, "seed \(seed)")
+                if isSealed { #expect(number == place && payload == Self.payloads[place], "seed \(seed)") }
+            }
         }
     }
 
