@@ -1787,6 +1787,9 @@ components:
             damaged_blocks: { type: integer, minimum: 0 }
             repaired_blocks: { type: integer, minimum: 0 }
             abandoned: { type: integer, minimum: 0 }
+            waiting_uploads: { type: integer, minimum: 0, description: "Uploads that wait for a peer to have room. Absent on a single node." }
+            outstanding_bytes: { type: integer, minimum: 0, description: "Sent to peers, which have not written them. Absent on a single node." }
+            unwritten_bytes: { type: integer, minimum: 0, description: "From peers, waiting for this node's disk. Absent on a single node." }
             scrub:
               type: object
               required: [verified_bytes, total_bytes]

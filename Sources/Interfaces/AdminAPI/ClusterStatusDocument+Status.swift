@@ -42,6 +42,9 @@ extension ClusterStatusDocument {
             damage: status.store.health.damage, checking: status.store.isChecking,
             checkedMsAgo: status.store.millisecondsSinceCheck, rebuilds: status.store.rebuildCount)
         self.bodies.lost = bodies.lostCount > 0 ? UInt64(bodies.lostCount) : nil
+        self.bodies.waitingUploads = bodies.transfers.waitingUploadCount
+        self.bodies.outstandingBytes = bodies.transfers.outstandingByteCount
+        self.bodies.unwrittenBytes = bodies.transfers.heldByteCount
     }
 
     /// Replaces the problems that follow from the wait, because their advice would not work.

@@ -158,6 +158,12 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
         package var damagedBlocks: UInt64
         package var repairedBlocks: UInt64
         package var abandoned: UInt64
+        /// Uploads that wait for a peer to have room. This and the next two are nil on a single node, and from release 1.0.0.
+        package var waitingUploads: Int?
+        /// Sent to peers, which have not written them.
+        package var outstandingBytes: UInt64?
+        /// Of the peers' uploads, waiting for this node's disk.
+        package var unwrittenBytes: UInt64?
         package var scrub: Scrub?
 
         package init(

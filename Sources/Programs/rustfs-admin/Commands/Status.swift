@@ -83,6 +83,13 @@ struct Status: AdminCommand {
             "",
             "Large objects of node \(status.nodeId): \(bodies.missing) missing (\(Amount.bytes(bodies.missingBytes))), \(bodies.unnamed) orphaned, \(bodies.repaired) repaired (\(Amount.bytes(bodies.repairedBytes))), \(bodies.damagedBlocks) blocks damaged, \(bodies.repairedBlocks) of them repaired",
         ]
+        if let waiting = bodies.waitingUploads, let sent = bodies.outstandingBytes, let held = bodies.unwrittenBytes,
+            waiting > 0 || sent > 0 || held > 0
+        {
+            lines.append(
+                "Large uploads: \(waiting) waiting, \(Amount.bytes(sent)) for other nodes to write, \(Amount.bytes(held)) for this one"
+            )
+        }
         if let lost = bodies.lost, lost > 0 { lines.append("Large bodies lost in a promotion: \(lost)") }
         if let autopilot = status.autopilot { lines += [""] + autopilot.summary }
         return lines
