@@ -57,6 +57,8 @@ extension PrometheusMetricsFactory {
         ("rustfs_metadata_commit_batch_size", "Writes in the last commit."),
         ("rustfs_metadata_write_queue_depth", "Writes waiting for the next commit."),
         ("rustfs_metadata_applied_index", "Index of the last operation visible to reads."),
+        ("rustfs_metadata_part_cache_hits_total", "Reads of an object with many parts that found its manifest in memory."),
+        ("rustfs_metadata_part_cache_misses_total", "Reads of an object with many parts that had to ask the store."),
         ("rustfs_metadata_s3_copied_bytes_total", "Bytes of copies, by method: shared with the source, or written again."),
         ("rustfs_metadata_s3_requests_total", "Requests by operation, HTTP status and, where there is one, error code."),
         (

@@ -1,6 +1,7 @@
 import NIOPosix
 import KeyValueStore
 package import MetadataState
+import Metrics
 package import NIOCore
 import RequestLog
 
@@ -203,6 +204,12 @@ extension CoordinatedEngine {
         } catch {
             lifetimes.endLookup(lookup, pinning: [])
             throw error
+        }
+        if content.bodySet != nil {
+            // Only the `PartCache` has a long manifest in memory.
+            let isHit = reader.metadata.tier == .memory
+            Counter(label: isHit ? "rustfs_metadata_part_cache_hits_total" : "rustfs_metadata_part_cache_misses_total")
+                .increment()
         }
         return (info, VersionReader(content, reader: makeBodyReader(for: .request), ending: lookup, in: lifetimes))
     }
