@@ -116,10 +116,11 @@ struct BodyCreditTests {
         for sender: UInt64 in [2, 3] { _ = node.take(0..<100, on: 1, from: sender) }
         // Bytes that only join the queue of a disk that hangs are no progress.
         node.state.arriving(from: NodeID(3))
+        let earlier = node.state.takeGrants()
         _ = node.state.wrote(100, Receiver.key(1))
         let grants = node.state.takeGrants().map { [$0.sender.rawValue, $0.byteCount] }
         let later = node.state.takeGrants()
-        #expect(grants == [[2, 150]] && later.isEmpty)
+        #expect(earlier.isEmpty && grants == [[2, 150], [3, 150]] && later.isEmpty)
     }
 
     @Test("A complete body outlives its sender, unless the sender aborts it")

@@ -111,7 +111,7 @@ package struct BodyReceiver: Sendable {
         guard let written = receptions[key]?.written, written < byteCount else { return false }
         receptions[key]?.written = byteCount
         senders[key.sender]?.heldByteCount -= byteCount - written
-        served.insert(key.sender)
+        serveAllWaiting(and: key.sender)
         return true
     }
 
@@ -121,8 +121,14 @@ package struct BodyReceiver: Sendable {
         senders[key.sender]?.heldByteCount -= reception.received - reception.written
         senders[key.sender]?.receptionCount -= 1
         if senders[key.sender]?.receptionCount == 0 { senders[key.sender] = nil }
-        if failure == nil { served.insert(key.sender) }
+        if failure == nil { serveAllWaiting(and: key.sender) }
         return (reception.id, failure.map { reception.failure ?? $0 })
+    }
+
+    /// The disk has one queue, so a write also brings the bytes of other senders closer to their turn.
+    private mutating func serveAllWaiting(and sender: NodeID) {
+        served.insert(sender)
+        for (other, state) in senders where state.heldByteCount > 0 { served.insert(other) }
     }
 
     /// The receptions that can never be completed, because their sender is lost, or without one, has been silent for long.
