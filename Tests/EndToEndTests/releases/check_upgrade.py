@@ -3,25 +3,34 @@
 script/check-upgrade runs this file, with that release's Python client in PYTHONPATH.
 """
 
+import collections
 import concurrent.futures
 import contextlib
 import itertools
 import os
 import pathlib
+import random
 import re
+import signal
 import sys
 import threading
+import time
 
 import pytest
 import support.admin
+from chaos import bodies, checks
+from chaos.bodies import KIB, MIB
+from chaos.workload import History
 from rustfs_metadata import Client
 from support import backups
+from support.bodies import half_written
 from support.certificates import Certificate, Mount
 from support.clients import make_client
-from support.cluster import BINARY, ENVIRONMENT, wait_until
+from support.cluster import BINARY, ENVIRONMENT, Cluster, wait_until
+from support.light import LightClient
 from support.load import Load
 from support.outside import place
-from support.server import USERS
+from support.server import USERS, freeze
 from test_releases import assert_controls_work, assert_kept, finish_upload
 
 from releases import Archived
@@ -230,3 +239,86 @@ def test_each_release_installs_a_raft_snapshot_of_the_other(own_cluster, sender,
     admin(leader, "metadata", "verify", "--deep")
     older, newer = (leader, newcomer) if sender == PREVIOUS else (newcomer, leader)
     assert_kept(describe(older, None), describe(newer, None))
+
+
+@pytest.fixture
+def plain_cluster(tmp_path):
+    """Three nodes of the previous release, with a peer secret. Their logs and data stay if the test fails."""
+    with contextlib.closing(Cluster(tmp_path, replication={"bodies": "{orphan_grace: 20}"})) as cluster:
+        for node in cluster.nodes:
+            node.binary = PREVIOUS
+        yield cluster.start()
+
+
+def test_large_uploads_and_copies_survive_kills_and_freezes_in_a_rolling_upgrade(plain_cluster, monkeypatch):
+    cluster, nodes = plain_cluster, plain_cluster.nodes
+    seed = int(os.environ.get("RUSTFS_SEED", random.randrange(1 << 32)))
+    print(f"RUSTFS_SEED={seed}")
+    generator, acknowledged, largest = random.Random(seed), collections.defaultdict(set), collections.Counter()
+
+    class RecordingClient(LightClient):
+        def request(self, method, path, query="", body=b"", headers=None):
+            reply = super().request(method, path, query, body, headers)
+            if method == "PUT" and reply.status == 200:
+                acknowledged[self.port].add("upload" if body else "copy")
+                if len(body) >= 16 * MIB and len({node.binary for node in nodes}) > 1:
+                    largest[next(node.binary for node in nodes if node.s3_port == self.port)] += 1
+            return reply
+
+    def advance(through, kinds=("upload",)):
+        acknowledged.clear()
+        wait_until(
+            lambda: all(acknowledged[node.s3_port].issuperset(kinds) for node in through), 60,
+            lambda: f"{kinds} through each of {[node.s3_port for node in through]}: {dict(acknowledged)}")
+
+    def disturb(node, fault):
+        print(f"  {fault} node {node.number}, while node {cluster.wait_for_leader().number} leads")
+        wait_until(lambda: half_written(node), 60, f"node {node.number} writes a body")
+        # All clients would soon wait for a frozen node, and leave the others idle.
+        load.nodes = [other for other in nodes if other is not node]
+        if fault == "kill":
+            assert node.kill() == -signal.SIGKILL
+        else:
+            freeze(node.process)
+        time.sleep(generator.uniform(0.5, 3))
+        advance(load.nodes)
+        if fault == "kill":
+            node.start()
+        else:
+            node.process.send_signal(signal.SIGCONT)
+        load.nodes = nodes
+        cluster.wait_until_ready(120)
+
+    # Nothing is overwritten or deleted, so the final check reads every write that was acknowledged.
+    monkeypatch.setattr(bodies, "REUSED_SHARE", 0)
+    monkeypatch.setattr(bodies, "CALLS", [("put", 35), ("get", 50), ("copy", 13), ("multipart", 2)])
+    monkeypatch.setattr(
+        bodies, "SIZES", [((129 * KIB, 129 * KIB), 10), ((129 * KIB, MIB), 72), ((MIB, 4 * MIB), 14), ((16 * MIB, 20 * MIB), 4)])
+    monkeypatch.setattr(bodies, "LightClient", RecordingClient)
+    assert nodes[0].client().request("PUT", f"/{bodies.BUCKET}").status == 200
+    (old_version,) = versions(cluster)
+    first, second, last = generator.sample(nodes, 3)
+    with contextlib.closing(History(cluster.directory / "history.jsonl")) as history, contextlib.ExitStack() as running:
+        load = bodies.BodyLoad(nodes, history, seed, clients=5, bytes_max=sys.maxsize)
+        load.start()
+        running.callback(load.stop)
+        advance(nodes)
+        for node, binary in (first, BINARY), (second, BINARY), (first, PREVIOUS), (first, BINARY), (last, BINARY):
+            if node is last:
+                wait_until(lambda: len(largest) == 2, 120, lambda: f"an upload of 16 MiB through each release: {largest}")
+            print(f"Restarting node {node.number} with {binary}")
+            assert node.stop() == 0
+            node.binary = binary
+            cluster.wait_until_ready(120, [node.start()])
+            version = node.status()["supported_version"] if node is last else old_version
+            wait_until(lambda version=version: versions(cluster) == {version}, 60, lambda: versions(cluster))
+            releases = [group for each in (PREVIOUS, BINARY) if (group := [other for other in nodes if other.binary == each])]
+            faults = [(generator.choice(group), fault) for group in releases for fault in ("kill", "freeze")]
+            for victim, fault in generator.sample(faults, len(faults)):
+                disturb(victim, fault)
+            advance(nodes, ("upload", "copy"))
+    print(f"{dict(sorted(history.counts.items()))}\nUploads of at least 16 MiB while the releases were mixed: {dict(largest)}")
+    print(checks.check_bodies(cluster, nodes, history, load))
+    assert not history.violations
+    cluster.wait_until_equal(120)
+    admin(first, "metadata", "verify", "--deep")
