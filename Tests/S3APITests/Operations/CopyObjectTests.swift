@@ -96,6 +96,11 @@ struct CopyObjectTests {
         #expect(
             try await service.refusal(.PUT, "/bucket/old", ["x-amz-copy-source": "/bucket/summed"])?.code == "InternalError")
         #expect(try await service.send(.GET, "/bucket/old").body == before)
+        for (key, code) in [("absent", nil), ("old", "InternalError")] {
+            let upload = try #require(try await service.send(.POST, "/bucket/\(key)?uploads").element("UploadId"))
+            let part = "/bucket/\(key)?partNumber=1&uploadId=\(upload)"
+            #expect(try await service.refusal(.PUT, part, ["x-amz-copy-source": "/bucket/summed"])?.code == code)
+        }
     }
 
     @Test("REPLACE takes the request's metadata")

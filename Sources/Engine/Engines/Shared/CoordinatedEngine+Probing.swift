@@ -54,7 +54,7 @@ private enum Probe: Sendable {
                 case nil: size <= copiedByteCountMax
                 case .successor?: size <= wholeByteCountMax
                 // Its client knows that a copy can take long.
-                case .copy?: true
+                case .copy?, .copiedPart?: true
                 case .object?, .upload?: size <= min(wholeByteCountMax, budget)
                 }
             if isWhole {

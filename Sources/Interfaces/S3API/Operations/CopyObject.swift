@@ -165,10 +165,8 @@ extension S3Operations {
                 encryption = try await objects.sharedEncryption(old, as: wanted)
             }
             if encryption == nil, info.isEncrypted || description.protection?.encryption != nil { throw S3Error.notSharable }
-            let copy = description.request(
+            return description.request(
                 sharing: found.source, partCount: info.etag.partCount, checksum: checksum, encryption: encryption)
-            try await objects.requireReadableSources(of: [copy.change], request.facts)
-            return copy
         }
         guard var written else { return nil }
         CopyMethod.shared.count(info.size)

@@ -40,19 +40,24 @@ extension S3Operations {
         _ range: Range<UInt64>, from reader: Plaintext, _ hasher: ContentHasher, _ request: S3Request
     ) async throws(S3Error) -> ContentHasher {
         if hasher.isIdle { return hasher }
-        let result = try await transfer(range, from: reader, to: nil, hasher, request)
-        try await access.credentials.requireValid(request.identity)
-        return result
+        return try await transfer(range, from: reader, to: nil, hasher, request)
     }
 
-    /// As `writeCopy`. Nil: the source has changed since it was opened, or `make` has thrown `.notSharable`. The reader still holds
-    /// the bytes, so they can be copied.
+    /// As `writeCopy`, but reads the shared bytes first if they would replace an object for good.
+    /// - Returns: nil if the source has changed since it was opened, or `make` has thrown `.notSharable`. The reader still holds the bytes,
+    ///   so they can be copied.
     func writeShared<Change: WriteRequest>(
         of source: ObjectInfo, readBy reading: ClientRequest, _ request: S3Request,
         _ make: (S3Request, _ isRepeated: Bool) async throws(S3Error) -> Change
     ) async throws(S3Error) -> (change: Change, reply: Change.Reply)? {
         do throws(S3Error) {
-            return try await writeCopy(.inline(ByteBuffer()), of: source, readBy: reading, request, make)
+            return try await writeCopy(.inline(ByteBuffer()), of: source, readBy: reading, request) {
+                request, isRepeated async throws(S3Error) -> Change in
+                let copy = try await make(request, isRepeated)
+                try await objects.requireReadableSources(of: [copy.change], request.facts)
+                try await access.credentials.requireValid(request.identity)
+                return copy
+            }
         } catch {
             guard error.code == S3Error.notSharable.code else { throw error }
             return nil

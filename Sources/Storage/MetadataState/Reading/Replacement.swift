@@ -8,6 +8,8 @@ package struct Replacement: Hashable, Sendable {
         case object(ObjectKey)
         /// A version in any bucket, whose bodies a copy shares.
         case copy(SharedSource)
+        /// A body that a part of the key's upload shares.
+        case copiedPart(StoredBody)
         case upload(UploadID, parts: [UInt16])
         /// A version of the same key, behind which older ones expire.
         case successor(CommitPosition)
@@ -38,6 +40,7 @@ package struct Replacement: Hashable, Sendable {
             self.init(in: rename.bucket, of: rename.destination, by: .object(rename.source))
         case .setAttributes(let update): self.init(in: update.bucket, of: update.key, by: .object(update.key))
         case .shareObject(let copy): self.init(in: copy.bucket, of: copy.key, by: .copy(copy.source))
+        case .sharePart(let copy): self.init(in: copy.upload.bucket, of: copy.upload.key, by: .copiedPart(copy.body))
         case .completeMultipartUpload(let completion):
             let upload = completion.upload
             self.init(in: upload.bucket, of: upload.key, by: .upload(upload.uploadID, parts: completion.parts.map(\.number)))
@@ -70,15 +73,8 @@ extension MetadataReader {
             guard let origin = try self.bucket(named: source.bucket), let found = try version(source, in: origin) else {
                 return Replacement.Needs()
             }
-            if replacement.mayHideRemoteObject { return try needs(of: found) }
-            // With versioning, the old content stays, and its expiry has a check of its own.
-            guard bucket.versioning != .enabled else { return Replacement.Needs() }
-            let replaced: FoundVersion? =
-                try bucket.versioning == .suspended ? nullVersion(of: key, in: bucket) : newest(of: key, in: bucket)
-            guard let replaced, !replaced.record.flags.contains(.isDeleteMarker), replaced.storeKey != found.storeKey else {
-                return Replacement.Needs()
-            }
-            return try needs(of: found)
+            return try needs(of: destroysContent(replacement, in: bucket, otherThan: found) ? found : nil)
+        case .copiedPart(let body): return try Replacement.Needs(bodies: destroysContent(replacement, in: bucket) ? [body] : [])
         case .upload(let id, let numbers):
             guard try hasContent(replacement, in: bucket),
                 let upload = try record(KeySchema.upload(bucket.id, key.bytes, id), in: KeySchema.uploads, UploadRecord.decode)
@@ -97,6 +93,18 @@ extension MetadataReader {
         var bodies = try manifest(of: version)?.parts.compactMap(\.record.storedBody) ?? []
         if let id = version.record.bodyID { bodies.append(StoredBody(id: id, length: version.record.storedSize)) }
         return Replacement.Needs(bodies: bodies, key: version.record.protection?.serverKey)
+    }
+
+    /// Whether a new version would remove content for good. With versioning, the old content stays, and its expiry has a check of its own.
+    private func destroysContent(
+        _ replacement: Replacement, in bucket: BucketRecord, otherThan source: FoundVersion? = nil
+    ) throws(MetadataReadError) -> Bool {
+        if replacement.mayHideRemoteObject { return true }
+        let key = replacement.key
+        guard bucket.versioning != .enabled,
+            let replaced = try bucket.versioning == .suspended ? nullVersion(of: key, in: bucket) : newest(of: key, in: bucket)
+        else { return false }
+        return !replaced.record.flags.contains(.isDeleteMarker) && replaced.storeKey != source?.storeKey
     }
 
     /// Whether a new version would hide or remove one that is no delete marker.
