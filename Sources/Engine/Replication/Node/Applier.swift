@@ -72,6 +72,7 @@ final class Applier: Sendable {
     private let state: Mutex<State>
     /// `state.store`, for the Raft loop and the metrics, which must not wait for a batch.
     private let currentStore: Mutex<RocksDBStore>
+    private let attempts = Mutex(InlineAttempts())
     private let thread = Mutex<PlainThread?>(nil)
 
     init(
@@ -113,6 +114,7 @@ final class Applier: Sendable {
         guard entries.count <= limits.countMax, entries.reduce(0, { $0 + $1.payload.count }) <= limits.byteCountMax else {
             return nil
         }
+        guard attempts.withLock({ $0.begin() }) else { return nil }
         let report = state.withLockIfAvailable { state -> ApplyReport? in
             // A state machine that has thrown is of no use, so that a copy makes the attempt.
             var next = state
@@ -126,6 +128,7 @@ final class Applier: Sendable {
             return report
         }
         guard case let report?? = report else { return nil }
+        attempts.withLock { $0.succeeded() }
         finish(entries.count, report, since: begin)
         metrics.appliedAtOnce()
         return report
