@@ -26,7 +26,8 @@ struct TransactionOverlay {
 
     /// Most writes are never read again, and most batches are small: writes are sorted only when a read would take long otherwise.
     private struct Family {
-        var sorted = SortedBytesMap()
+        /// Nil until it is needed, because even an empty map takes time to copy and release, and a transaction has many families.
+        var sorted: SortedBytesMap?
         /// In the order in which they were made. The first `sortedCount` are in `sorted` too.
         var writes: [Pending] = []
         var sortedCount = 0
@@ -35,9 +36,14 @@ struct TransactionOverlay {
 
         mutating func sort(_ bytes: [UInt8]) {
             for pending in writes[unsorted] {
-                sorted.put(pending.value.map { Array(bytes[$0]) }, for: Array(bytes[pending.key]))
+                put(pending.value.map { Array(bytes[$0]) }, for: Array(bytes[pending.key]))
             }
             sortedCount = writes.count
+        }
+
+        mutating func put(_ write: Write, for key: [UInt8]) {
+            if sorted == nil { sorted = SortedBytesMap() }
+            sorted?.put(write, for: key)
         }
     }
 
@@ -106,7 +112,7 @@ struct TransactionOverlay {
         let write: Write = unsafe value.map { unsafe [UInt8]($0) }
         hasWritesElsewhere = true
         families[family.index].sort(bytes)
-        families[family.index].sorted.put(write, for: key)
+        families[family.index].put(write, for: key)
     }
 
     /// Equal for equal keys, and seldom for others of 8 bytes or more. Shorter ones are few, and compared quickly.
@@ -124,7 +130,7 @@ struct TransactionOverlay {
 
     /// It counts the writes instead of holding them, because the next write would then copy them all.
     struct Savepoint {
-        fileprivate let families: [(sorted: SortedBytesMap, unsorted: Range<Int>)]
+        fileprivate let families: [(sorted: SortedBytesMap?, unsorted: Range<Int>)]
         fileprivate let byteCount: Int
         fileprivate let deletedRanges: [DeletedRange]
     }
@@ -146,8 +152,8 @@ struct TransactionOverlay {
     /// later. The pointers are valid during the call.
     func forEach(_ body: (Int, UnsafeRawBufferPointer, UnsafeRawBufferPointer?) -> Void) {
         for index in families.indices {
-            if !families[index].sorted.isEmpty {
-                families[index].sorted.forEach { key, value in
+            if let sorted = families[index].sorted {
+                sorted.forEach { key, value in
                     unsafe key.withUnsafeBytes { key in
                         guard let value else { return unsafe body(index, key, nil) }
                         unsafe value.withUnsafeBytes { unsafe body(index, key, $0) }
@@ -190,9 +196,7 @@ struct TransactionOverlay {
             unsafe body(bytes.span.extracting(value).bytes)
             return true
         }
-        guard !families[family.index].sorted.isEmpty, let write = families[family.index].sorted.value(for: key) else {
-            return nil
-        }
+        guard let write = families[family.index].sorted?.value(for: key) else { return nil }
         guard let value = write else { return false }
         unsafe body(value.span.bytes)
         return true
@@ -203,7 +207,7 @@ struct TransactionOverlay {
         in family: ColumnFamily, from lowerBound: [UInt8]?, to upperBound: [UInt8]?
     ) -> SortedBytesMap.Cursor {
         if needsSorting(family, from: lowerBound, to: upperBound) { families[family.index].sort(bytes) }
-        return SortedBytesMap.Cursor(families[family.index].sorted, from: lowerBound, to: upperBound)
+        return SortedBytesMap.Cursor(families[family.index].sorted ?? SortedBytesMap(), from: lowerBound, to: upperBound)
     }
 
     /// Most cursors look for the versions of one key, which the batch has not written.
