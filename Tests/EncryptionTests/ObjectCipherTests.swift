@@ -172,13 +172,12 @@ struct ObjectCipherTests {
 
     @Test("A key is wrapped as swift-crypto wraps it, and unwraps only if it is unchanged")
     func keyWrap() throws {
-        let key = ObjectCipher.newDataKey()
-        let wrapped = Array(try AES.KeyWrap.wrap(dataKey, using: key))
+        let secret = ObjectCipher.newDataKey()
+        let (key, wrapped) = (KeyWrap(secret), Array(try AES.KeyWrap.wrap(dataKey, using: secret)))
         let labelled = key.wrapping(dataKey, after: [7])
         #expect(labelled == [7] + wrapped)
         #expect(key.unwrapping(labelled.dropFirst()) == dataKey)
-        #expect(ObjectCipher.newDataKey().unwrapping(wrapped[...]) == nil)
-        #expect(SymmetricKey(size: .bits128).unwrapping(wrapped[...]) == nil)
+        #expect(KeyWrap(ObjectCipher.newDataKey()).unwrapping(wrapped[...]) == nil)
         for index in wrapped.indices {
             var changed = wrapped
             changed[index] ^= 1

@@ -36,12 +36,12 @@ package struct KeyVersion: Hashable, Sendable, CustomStringConvertible {
 struct WrappingKey: Sendable {
     static let fingerprintByteCount = 8
 
-    let key: SymmetricKey
+    let key: KeyWrap
     /// Its ciphertext is only the fingerprint.
     let label: WrappedKey
 
     init(_ provider: WrappedKey.Provider, name: String, key: SymmetricKey) {
-        self.key = key
+        self.key = KeyWrap(key)
         let digest = unsafe key.withUnsafeBytes { unsafe SHA256.hash(data: $0) }
         label = WrappedKey(provider: provider, name: name, ciphertext: Array(digest.prefix(Self.fingerprintByteCount)))
     }
@@ -56,7 +56,7 @@ final class KeySet: Sendable {
     let all: [WrappingKey]
     /// The first key of each name.
     let current: [String: WrappingKey]
-    private let byFingerprint: [UInt64: SymmetricKey]
+    private let byFingerprint: [UInt64: KeyWrap]
 
     init(_ keys: [WrappingKey]) {
         all = keys

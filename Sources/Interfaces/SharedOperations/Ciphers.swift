@@ -51,7 +51,8 @@ extension ObjectOperations {
     package func newCipherAtHand(_ wanted: EncryptionRequest) throws(S3Error) -> ObjectCipher? {
         let dataKey = ObjectCipher.newDataKey()
         if let customerKey = wanted.customerKey {
-            return wanted.cipher(dataKey, WrappedKey(provider: .customer, name: "", ciphertext: customerKey.wrapping(dataKey)))
+            return wanted.cipher(
+                dataKey, WrappedKey(provider: .customer, name: "", ciphertext: KeyWrap(customerKey).wrapping(dataKey)))
         }
         do throws(KeyError) {
             return try keyService().wrapAtHand(dataKey, keyID: wanted.keyID).map { wanted.cipher(dataKey, $0) }
@@ -75,7 +76,9 @@ extension ObjectOperations {
         _ old: ObjectEncryption, as wanted: EncryptionRequest
     ) async throws(S3Error) -> ObjectEncryption? {
         guard old.kind == wanted.kind, old.context == wanted.context else { return nil }
-        if let customerKey = wanted.customerKey { return customerKey.unwrapping(old.key.ciphertext[...]) == nil ? nil : old }
+        if let customerKey = wanted.customerKey {
+            return KeyWrap(customerKey).unwrapping(old.key.ciphertext[...]) == nil ? nil : old
+        }
         var new: ObjectEncryption
         do throws(KeyError) {
             let dataKey = try await keyService().unwrap(old.key, for: .reading)
@@ -104,7 +107,7 @@ extension ObjectOperations {
                     : "The object was stored using a form of Server Side Encryption. The correct parameters must be provided to retrieve the object."
             )
         }
-        guard let dataKey = key.unwrapping(encryption.key.ciphertext[...]) else {
+        guard let dataKey = KeyWrap(key).unwrapping(encryption.key.ciphertext[...]) else {
             if isUpload { throw .invalidRequest("The provided encryption parameters did not match the ones used originally.") }
             throw .accessDenied(
                 "Requests specifying Server Side Encryption with Customer provided keys must provide the correct secret key.")
