@@ -84,9 +84,13 @@ struct CopyObjectTests {
         #expect(try await service.refusal(.HEAD, "/bucket/copy")?.code == "NoSuchKey")
     }
 
-    @Test("Damage that a sample misses keeps a copy from replacing an object")
-    func damagedReplacement() async throws {
+    @Test("Damage that a sample misses keeps a copy from replacing an object", arguments: [false, true])
+    func damagedReplacement(isVersioned: Bool) async throws {
         let service = try await service(17_000_000)
+        if isVersioned {
+            let document = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+            try await service.send(.PUT, "/bucket?versioning", body: document)
+        }
         // This gives the source a checksum, as every real upload has. Without one, a copy reads all bytes to compute it.
         try await service.send(.PUT, "/bucket/summed", ["x-amz-copy-source": "/bucket/source"])
         try service.engine.damageBody(at: 1_000_000)

@@ -43,7 +43,7 @@ extension S3Operations {
         return try await transfer(range, from: reader, to: nil, hasher, request)
     }
 
-    /// As `writeCopy`, but reads the shared bytes first if they would replace an object for good.
+    /// As `writeCopy`, but reads the shared bytes first if they would take the place of other content.
     /// - Returns: nil if the source has changed since it was opened, or `make` has thrown `.notSharable`. The reader still holds the bytes,
     ///   so they can be copied.
     func writeShared<Change: WriteRequest>(

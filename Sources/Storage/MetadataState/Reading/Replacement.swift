@@ -73,8 +73,8 @@ extension MetadataReader {
             guard let origin = try self.bucket(named: source.bucket), let found = try version(source, in: origin) else {
                 return Replacement.Needs()
             }
-            return try needs(of: destroysContent(replacement, in: bucket, otherThan: found) ? found : nil)
-        case .copiedPart(let body): return try Replacement.Needs(bodies: destroysContent(replacement, in: bucket) ? [body] : [])
+            return try needs(of: hasContent(replacement, in: bucket, otherThan: found) ? found : nil)
+        case .copiedPart(let body): return try Replacement.Needs(bodies: hasContent(replacement, in: bucket) ? [body] : [])
         case .upload(let id, let numbers):
             guard try hasContent(replacement, in: bucket),
                 let upload = try record(KeySchema.upload(bucket.id, key.bytes, id), in: KeySchema.uploads, UploadRecord.decode)
@@ -95,26 +95,16 @@ extension MetadataReader {
         return Replacement.Needs(bodies: bodies, key: version.record.protection?.serverKey)
     }
 
-    /// Whether a new version would remove content for good. With versioning, the old content stays, and its expiry has a check of its own.
-    private func destroysContent(
-        _ replacement: Replacement, in bucket: BucketRecord, otherThan source: FoundVersion? = nil
-    ) throws(MetadataReadError) -> Bool {
-        if replacement.mayHideRemoteObject { return true }
-        let key = replacement.key
-        guard bucket.versioning != .enabled,
-            let replaced = try bucket.versioning == .suspended ? nullVersion(of: key, in: bucket) : newest(of: key, in: bucket)
-        else { return false }
-        return !replaced.record.flags.contains(.isDeleteMarker) && replaced.storeKey != source?.storeKey
-    }
-
-    /// Whether a new version would hide or remove one that is no delete marker.
-    private func hasContent(_ replacement: Replacement, in bucket: BucketRecord) throws(MetadataReadError) -> Bool {
+    /// Whether a new version would hide or remove one that is no delete marker, and not its own source.
+    private func hasContent(_ replacement: Replacement, in bucket: BucketRecord, otherThan source: FoundVersion? = nil)
+        throws(MetadataReadError) -> Bool
+    {
         if replacement.mayHideRemoteObject { return true }
         let key = replacement.key
         let replaced = try [
             newest(of: key, in: bucket), bucket.versioning == .suspended ? nullVersion(of: key, in: bucket) : nil,
         ]
-        return replaced.contains { $0?.record.flags.contains(.isDeleteMarker) == false }
+        return replaced.contains { $0?.record.flags.contains(.isDeleteMarker) == false && $0?.storeKey != source?.storeKey }
     }
 }
 
