@@ -116,6 +116,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
         }
     }
 
+    @inline(__always)
     private func begin(_ exchange: S3Exchange<Engine>) -> HTTPReply {
         guard case .POST = exchange.report.request.method, let target = target(ofForm: exchange.report.request) else {
             return stages.begin(exchange)
