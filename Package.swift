@@ -278,6 +278,7 @@ let package = Package(
                 "RequestLog", "Telemetry", "Logging", "Metrics", "NIOCore", "NIOHTTP1", "NIOPosix", "Yams",
             ]),
         tests("Tests/AdminDocumentsTests", ["AdminDocuments"]),
+        tests("Tests/AlignedBuffersTests", ["AlignedBuffers", "NIOCore"]),
         tests("Tests/AuthorizationTests", ["AccessPolicy", "Authorization", "Fairness", "MetadataState"]),
         tests(
             "Tests/BackupTests",

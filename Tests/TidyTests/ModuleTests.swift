@@ -115,12 +115,12 @@ struct ModuleTests {
     @Test("Every module of Swift has tests beside it, in a folder of its name")
     func tests() {
         // The test kit has its tests in FileAccessTests, which hold it to what POSIX does; BodyIdentity in ObjectDataStoreTests, where
-        // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB; AESGCM and
-        // AlignedBuffers in EncryptionTests and PeerTransportTests, with the formats that they serve.
+        // the ids are names of files; InMemoryStorage in KeyValueStoreTests, where it must behave like RocksDB; AESGCM
+        // in EncryptionTests and PeerTransportTests, with the formats that they serve.
         let untested: Set = [
             "CChecksum", "CConsolePages", "CDispatchGuard", "CInflate", "CJemalloc", "CMemoryFile", "CNGHTTP2", "CRocksDB",
             "CRocksDBExtensions",
-            "AESGCM", "AlignedBuffers", "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin",
+            "AESGCM", "FileAccessTestKit", "BodyIdentity", "InMemoryStorage", "rustfs-admin",
             "rustfs-metadata", "rustfs-simulate",
         ]
         let folders = Set(Repository.files(in: ["Tests"], extensions: ["swift"]).map { $0.split(separator: "/")[1] })
