@@ -29,15 +29,6 @@ extension SymmetricKey {
         return written != nil
     }
 
-    /// Replaces the ciphertext and its tag with the plaintext. - Returns: false if the block is not authentic.
-    package func open(inPlace block: inout ByteBuffer, nonce: [UInt8], header: [UInt8]) -> Bool {
-        let written = unsafe block.withUnsafeMutableReadableBytes {
-            unsafe apply(sealing: false, UnsafeRawBufferPointer($0), nonce, header, $0)
-        }
-        block.moveWriterIndex(to: block.readerIndex + (written ?? 0))
-        return written != nil
-    }
-
     /// - Returns: the length of the output, or nil if it fails.
     private func apply(
         sealing: Bool, _ input: UnsafeRawBufferPointer, _ nonce: [UInt8], _ header: [UInt8],

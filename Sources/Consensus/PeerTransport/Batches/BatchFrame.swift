@@ -59,19 +59,19 @@ package struct BatchFrameEncoder {
 }
 
 /// Takes the frames of one connection off what arrives. A payload gets aligned memory of its own once its head has proven sound, and is
-/// opened in place.
+/// decrypted into it as it arrives.
 package struct BatchFrameDecoder {
     private struct Head {
         var bytes: ByteBuffer
-        var payloadKey: SymmetricKey?
-        /// As it is on the wire.
+        var opener: BlockOpener?
         var payloadByteCount: Int
     }
 
     private let key: SymmetricKey?
     private let byteCountMax: Int
     private var number: UInt64 = 0
-    private var front = ByteBuffer()
+    /// What has come of the next head, or of the payload's tag.
+    private var gathered = ByteBuffer()
     private var head: Head?
     private var payload = ByteBuffer()
 
@@ -89,19 +89,24 @@ package struct BatchFrameDecoder {
             if let count = head?.payloadByteCount, count > 0 { payload = ByteBuffer(alignedCapacity: count) }
         }
         guard let found = head else { return nil }
-        payload.fill(upTo: found.payloadByteCount, from: &input)
-        guard payload.readableBytes == found.payloadByteCount else { return nil }
-        if let key = found.payloadKey, !key.open(inPlace: &payload, nonce: BatchFrame.nonce(0), header: []) {
-            throw .notAuthentic
+        let piece = input.readSlice(length: min(input.readableBytes, found.payloadByteCount - payload.readableBytes))
+        if let opener = found.opener {
+            opener.decrypt(piece ?? ByteBuffer(), to: &payload)
+            gathered.fill(upTo: SymmetricKey.tagByteCount, from: &input)
+            guard gathered.readableBytes == SymmetricKey.tagByteCount else { return nil }
+            guard opener.isAuthentic(tag: exchange(&gathered, with: ByteBuffer())) else { throw .notAuthentic }
+        } else {
+            payload.writeImmutableBuffer(piece ?? ByteBuffer())
+            guard payload.readableBytes == found.payloadByteCount else { return nil }
         }
         head = nil
         return (found.bytes, exchange(&payload, with: ByteBuffer()))
     }
 
     private mutating func nextHead(from input: inout ByteBuffer) throws(PeerWireFault) -> Head? {
-        front.fill(upTo: BatchFrame.prefixByteCount, from: &input)
-        guard let headLength = front.getInteger(at: 0, endianness: .little, as: UInt32.self),
-            let payloadLength = front.getInteger(at: 4, endianness: .little, as: UInt32.self)
+        gathered.fill(upTo: BatchFrame.prefixByteCount, from: &input)
+        guard let headLength = gathered.getInteger(at: 0, endianness: .little, as: UInt32.self),
+            let payloadLength = gathered.getInteger(at: 4, endianness: .little, as: UInt32.self)
         else { return nil }
         guard headLength > 0 else { throw .emptyFrame }
         guard max(headLength, payloadLength) <= byteCountMax else {
@@ -110,9 +115,9 @@ package struct BatchFrameDecoder {
         let keyByteCount = payloadLength > 0 ? BatchFrame.keyByteCount : 0
         let proofByteCount = key == nil ? 4 : keyByteCount + SymmetricKey.tagByteCount
         let byteCount = BatchFrame.prefixByteCount + Int(headLength) + proofByteCount
-        front.fill(upTo: byteCount, from: &input)
-        guard front.readableBytes == byteCount else { return nil }
-        var bytes = exchange(&front, with: ByteBuffer())
+        gathered.fill(upTo: byteCount, from: &input)
+        guard gathered.readableBytes == byteCount else { return nil }
+        var bytes = exchange(&gathered, with: ByteBuffer())
         guard let key else {
             let checksum = bytes.getInteger(at: byteCount - proofByteCount, endianness: .little, as: UInt32.self)
             bytes.moveWriterIndex(to: byteCount - proofByteCount)
@@ -120,14 +125,14 @@ package struct BatchFrameDecoder {
             bytes.moveReaderIndex(to: BatchFrame.prefixByteCount)
             return Head(bytes: bytes, payloadByteCount: Int(payloadLength))
         }
+        var secret = ByteBuffer()
         guard let prefix = bytes.readBytes(length: BatchFrame.prefixByteCount),
-            key.open(inPlace: &bytes, nonce: BatchFrame.nonce(number), header: prefix),
-            let message = bytes.readSlice(length: Int(headLength))
+            key.open(bytes, nonce: BatchFrame.nonce(number), header: prefix, to: &secret),
+            let message = secret.readSlice(length: Int(headLength))
         else { throw .notAuthentic }
         number += 1
         guard payloadLength > 0 else { return Head(bytes: message, payloadByteCount: 0) }
-        return Head(
-            bytes: message, payloadKey: SymmetricKey(data: Array(buffer: bytes)),
-            payloadByteCount: Int(payloadLength) + SymmetricKey.tagByteCount)
+        let opener = BlockOpener(SymmetricKey(data: Array(buffer: secret)), nonce: BatchFrame.nonce(0))
+        return Head(bytes: message, opener: opener, payloadByteCount: Int(payloadLength))
     }
 }
