@@ -1,6 +1,7 @@
 """Starts, watches, kills and restarts clusters of this server and of etcd, all members on this machine."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -27,15 +28,19 @@ for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(ending, lambda number, _: sys.exit(128 + number))
 
 
+# Benchmarks that run at once begin at different places.
+PORT_CANDIDATES = (10_000 + number % 8_000 for number in itertools.count(os.getpid() * 100))
+
+
 def free_ports(count):
-    """Ports of loopback that nobody uses at the moment."""
-    with contextlib.ExitStack() as stack:
-        ports = []
-        for _ in range(count):
-            listener = stack.enter_context(socket.socket())
-            listener.bind(("127.0.0.1", 0))
-            ports.append(listener.getsockname()[1])
-        return ports
+    """Ports of loopback that nobody uses at the moment. They lie below those of outgoing connections, which could take them first."""
+    ports = []
+    while len(ports) < count:
+        port = next(PORT_CANDIDATES)
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            ports.append(port)
+    return ports
 
 
 def wait_until(condition, seconds, what):
