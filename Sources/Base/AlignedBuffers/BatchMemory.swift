@@ -17,7 +17,7 @@ import Synchronization
     private static let hugePageByteCount = 2 << 20
     private static let hugePageCount = (slotCount * slotByteCount + hugePageByteCount - 1) / hugePageByteCount
 
-    static let shared = BatchMemory(trimmingEvery: .seconds(3))
+    static let shared = BatchMemory(trimmingEvery: .seconds(10))
 
     private struct State {
         var taken: Slots = 0
