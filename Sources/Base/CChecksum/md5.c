@@ -88,29 +88,32 @@ SHA256_TARGET __attribute__((always_inline)) static inline void stitched(
 VECTORS_INLINE void vectored(const input *inputs, size_t block_count, const int md5_count, const int sha_count) {
     uint32_t *words[2], *const shas[2] = {inputs[md5_count].hash->words, inputs[md5_count + sha_count - 1].hash->words};
     const uint8_t *next[4];
-    __m128i sums[8], variables[8], schedules[2][4];
+    __m128i sums[4], variables[4], schedules[2][4];
     UNROLLED for (int n = 0; n < md5_count + sha_count; n++) next[n] = inputs[n].next;
     UNROLLED for (int n = 0; n < md5_count; n++) words[n] = inputs[n].hash->words;
-    UNROLLED for (int k = 0; k < 8; k++) sums[k] = _mm_setr_epi32((int)shas[0][k], (int)shas[1][k], 0, 0);
+    UNROLLED for (int k = 0; k < 4; k++) sums[k] = _mm_setr_epi32((int)shas[0][k + 4], (int)shas[1][k + 4], (int)shas[0][k], (int)shas[1][k]);
     for (; block_count > 0; block_count--) {
-        UNROLLED for (int k = 0; k < 8; k++) variables[k] = sums[k];
         MD5_BLOCK(md5_count, words, next, {
             __m128i four[2];
             uint32_t lanes[8];
             UNROLLED for (int n = 0; n < sha_count; n++) four[n] = sha256_next_words(schedules[n], group, next[md5_count + n]);
             _mm_storeu_si128((__m128i *)lanes, sha_count == 1 ? four[0] : _mm_unpacklo_epi32(four[0], four[1]));
             if (sha_count == 2) _mm_storeu_si128((__m128i *)(lanes + 4), _mm_unpackhi_epi32(four[0], four[1]));
-            UNROLLED for (int k = 0; k < 4; k++) {
-                sha256_vector_round(variables, sha_count == 1 ? _mm_set1_epi32((int)lanes[k]) : _mm_loadu_si64(lanes + 2 * k));
+            // Loading a word costs less than the shuffle that the compiler would put in its place.
+            __asm__("" : "+m"(lanes));
+            UNROLLED for (unsigned k = 0; k < 4; k++) {
+                const __m128i word = sha_count == 1 ? _mm_loadu_si32(lanes + k) : _mm_loadu_si64(lanes + 2 * k);
+                sha256_vector_round(variables, sums, 4 * group + k, word);
             }
             __asm__ volatile("" : "+v"(variables[0]));
         });
-        UNROLLED for (int k = 0; k < 8; k++) sums[k] = _mm_add_epi32(sums[k], variables[k]);
+        sha256_vector_end(variables, sums);
         UNROLLED for (int n = 0; n < md5_count + sha_count; n++) next[n] += BLOCK;
     }
-    UNROLLED for (int k = 0; k < 8; k++) {
-        shas[1][k] = (uint32_t)_mm_extract_epi32(sums[k], 1);
-        shas[0][k] = (uint32_t)_mm_cvtsi128_si32(sums[k]);
+    UNROLLED for (int k = 0; k < 4; k++) {
+        uint32_t lanes[4];
+        _mm_storeu_si128((__m128i *)lanes, sums[k]);
+        UNROLLED for (int n = 0; n < sha_count; n++) shas[n][k + 4] = lanes[n], shas[n][k] = lanes[2 + n];
     }
 }
 

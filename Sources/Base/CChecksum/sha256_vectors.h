@@ -1,5 +1,9 @@
-// The rounds of SHA-256 for processors that have AVX-512 but not the SHA instructions. Its rotations and three-way logic need about half
-// the instructions of the plain rounds, and leave the general registers to MD5. Each of two hashes has a lane of the working variables.
+// The rounds of SHA-256 for processors that have AVX-512 but not the SHA instructions. Its rotations and three-way logic need less than half
+// the instructions of the plain rounds, and leave the general registers to MD5.
+//
+// A round makes a new `e` from the last four, and a new `a` from the last four, in nearly the same way. So one vector has both: the low
+// half is the `e` of two hashes, and the high half their `a`. The high half runs two rounds behind. What each half needs from the other
+// is then in the same earlier vector, and does not have to be waited for.
 #ifndef CCHECKSUM_SHA256_VECTORS_H
 #define CCHECKSUM_SHA256_VECTORS_H
 
@@ -9,7 +13,7 @@
 #define VECTORS_INLINE VECTORS_TARGET __attribute__((always_inline)) static inline
 
 #define XOR3(a, b, c) _mm_ternarylogic_epi32(a, b, c, 0x96)
-#define BIG_SIGMA(x, i, j, k) XOR3(_mm_ror_epi32(x, i), _mm_ror_epi32(x, j), _mm_ror_epi32(x, k))
+#define ROTATE(x, e, a) _mm_rorv_epi32(x, _mm_setr_epi32(e, e, a, a))
 #define SMALL_SIGMA(x, i, j, k) XOR3(_mm_ror_epi32(x, i), _mm_ror_epi32(x, j), _mm_srli_epi32(x, k))
 
 // Four more words of one hash's schedule, of which `last` has the last sixteen. Returns them with their constants added.
@@ -32,13 +36,31 @@ VECTORS_INLINE __m128i sha256_next_words(__m128i last[4], unsigned group, const 
     return _mm_add_epi32(words, _mm_loadu_si128((const __m128i *)(sha256_roots + 4 * group)));
 }
 
-// The eight variables move up by one place in each round.
-VECTORS_INLINE void sha256_vector_round(__m128i v[8], __m128i word) {
-    const __m128i choice = _mm_ternarylogic_epi32(v[4], v[5], v[6], 0xca), majority = _mm_ternarylogic_epi32(v[0], v[1], v[2], 0xe8);
-    const __m128i first = _mm_add_epi32(_mm_add_epi32(_mm_add_epi32(v[7], word), choice), BIG_SIGMA(v[4], 6, 11, 25));
-    const __m128i second = _mm_add_epi32(BIG_SIGMA(v[0], 2, 13, 22), majority);
-    v[7] = v[6], v[6] = v[5], v[5] = v[4], v[4] = _mm_add_epi32(v[3], first);
-    v[3] = v[2], v[2] = v[1], v[1] = v[0], v[0] = _mm_add_epi32(first, second);
+VECTORS_INLINE __m128i sha256_halves(__m128i e, __m128i a) { return _mm_blend_epi32(e, a, 0xc); }
+
+// `v` has the last four vectors, the newest first. `word` is in the low half, and zero in the high one.
+VECTORS_INLINE void sha256_vector_step(__m128i v[4], __m128i word) {
+    __m128i sum = _mm_add_epi32(_mm_shuffle_epi32(v[1], 0x4e), word);
+    sum = _mm_add_epi32(sum, _mm_sign_epi32(v[3], _mm_setr_epi32(1, 1, -1, -1)));
+    // `e` chooses between f and g. The majority of a, b and c is the choice that a ^ c makes between b and c.
+    const __m128i chooser = _mm_ternarylogic_epi32(v[0], v[2], _mm_setr_epi32(0, 0, -1, -1), 0x78);
+    sum = _mm_add_epi32(sum, _mm_ternarylogic_epi32(chooser, v[1], v[2], 0xca));
+    const __m128i sigma = XOR3(ROTATE(v[0], 6, 2), ROTATE(v[0], 11, 13), ROTATE(v[0], 25, 22));
+    v[3] = v[2], v[2] = v[1], v[1] = v[0], v[0] = _mm_add_epi32(sum, sigma);
+}
+
+// `sums` is the state before the block: e and a, f and b, g and c, h and d.
+VECTORS_INLINE void sha256_vector_round(__m128i v[4], const __m128i sums[4], unsigned round, __m128i word) {
+    if (round == 0) v[0] = sha256_halves(sums[0], sums[2]), v[1] = sha256_halves(sums[1], sums[3]), v[2] = sums[2], v[3] = sums[3];
+    sha256_vector_step(v, word);
+    if (round < 2) v[0] = sha256_halves(v[0], sums[1 - round]);
+}
+
+// Lets the high half catch up, and adds the block's result to the state.
+VECTORS_INLINE void sha256_vector_end(__m128i v[4], __m128i sums[4]) {
+    const __m128i e[4] = {v[0], v[1], v[2], v[3]};
+    for (int k = 0; k < 2; k++) sha256_vector_step(v, _mm_setzero_si128());
+    for (int k = 0; k < 4; k++) sums[k] = _mm_add_epi32(sums[k], sha256_halves(e[k], v[k]));
 }
 
 #endif
