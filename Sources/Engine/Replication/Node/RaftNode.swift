@@ -108,10 +108,10 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     package var isLeader: Bool { leadership.load(ordering: .relaxed) }
 
     // MARK: Touched on the loop only
-    @safe @exclusivity(unchecked) var replica: Replica
+    var replica: Replica
     let transport: PeerTransport
     private(set) lazy var bulkLanes = makeBulkLanes()
-    @safe @exclusivity(unchecked) var log: LogPipeline
+    var log: LogPipeline
     var meter = TimingMeter()
     var measuredAt = ContinuousClock.now
     var tickDueAt = ContinuousClock.now
@@ -119,12 +119,12 @@ package final class RaftNode: NIOScheduledCallbackHandler, @unchecked Sendable {
     /// Peers that have turned this node away as one that was removed, since it had a leader.
     var removers: Set<UInt64> = []
     var deferred = DeferredMessages()
-    @safe @exclusivity(unchecked) private var proposals = Callers<ProposalOutcome>()
-    @safe @exclusivity(unchecked) private var reads = Callers<ReadOutcome>()
-    @safe @exclusivity(unchecked) private var commands = Callers<CommandOutcome>()
+    private var proposals = Callers<ProposalOutcome>()
+    private var reads = Callers<ReadOutcome>()
+    private var commands = Callers<CommandOutcome>()
     var timer: NIOScheduledCallback?
     /// Entries to be applied at the end of this turn.
-    @safe @exclusivity(unchecked) private var committed: [Entry] = []
+    private var committed: [Entry] = []
     @safe @exclusivity(unchecked) private var backlog = ApplyBacklog()
     @safe @exclusivity(unchecked) private var isActing = false
     @safe @exclusivity(unchecked) private var willAct = false
