@@ -101,9 +101,9 @@ final class S3Exchange<Engine: ObjectEngine>: StagedRequest, @unchecked Sendable
         } catch { return fail(error) }
     }
 
-    private func reply(_ answer: S3Answer) -> HTTPReply {
-        switch answer {
-        case .now(let answer): return .now(response(answer))
+    private func reply(_ answer: consuming S3Answer) -> HTTPReply {
+        switch consume answer {
+        case .now(let answer): return .now(response(consume answer))
         case .put(let put): return suspend(for: .write(put, withAdmitted { $0.request.facts.write }))
         case .afterWaiting(let read):
             self.read = read

@@ -135,7 +135,7 @@ package final class S3Service<Engine: ObjectEngine>: HTTPRequestHandler {
 
     /// The HTTP server adds `Date`.
     func addCommonHeaders(_ response: inout HTTPResponse, requestID: String, levelOf report: RequestReport? = nil) {
-        response.headers.add(name: "x-amz-request-id", value: requestID)
+        response.headers.add(name: "x-amz-request-id", byteCountMax: requestID.utf8.count) { $0.append(copying: requestID) }
         if let level = report?.level {
             response.headers.add(contentsOf: constantHeaders)
             response.headers.add(name: AnsweredLevel.header, value: level.answer())
