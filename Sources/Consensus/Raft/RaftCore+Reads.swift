@@ -76,10 +76,7 @@ struct ReadRounds: Sendable {
     }
 
     mutating func take(upTo position: UInt64) -> [Round] {
-        let end = rounds.firstIndex { $0.position > position } ?? rounds.count
-        let done = Array(rounds[..<end])
-        rounds.removeFirst(end)
-        return done
+        rounds.takeFirst { $0.position > position }
     }
 }
 

@@ -47,10 +47,7 @@ struct PendingWrites: Sendable {
     }
 
     mutating func take(upTo token: UInt64) -> [Write] {
-        let end = writes.firstIndex { $0.token > token } ?? writes.count
-        let done = Array(writes[..<end])
-        writes.removeFirst(end)
-        return done
+        writes.takeFirst { $0.token > token }
     }
 }
 
