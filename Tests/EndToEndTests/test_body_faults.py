@@ -691,3 +691,18 @@ def test_a_single_node_with_large_bodies_becomes_a_cluster_in_place(own_cluster)
     wait_until(lambda: put(newcomers[0], f"/{BUCKET}/new", parts[3]).status == 200, 30, "a put without the first node")
     for path, body in contents.items():
         assert [get(node, path).body == body for node in newcomers] == [True, True]
+
+
+def test_the_status_shows_what_a_peer_has_not_written(cluster, path):
+    leader, frozen = cluster.wait_for_leader(), followers(cluster)[0]
+
+    def transfers():
+        return [status(leader)[name] for name in ("waiting_uploads", "outstanding_bytes", "unwritten_bytes")]
+
+    freeze(frozen.process)
+    try:
+        assert put(leader, path, os.urandom(MIB)).status == 200
+        wait_until(lambda: transfers() == [0, MIB, 0], STALL_SECONDS, transfers)
+    finally:
+        frozen.process.send_signal(signal.SIGCONT)
+    wait_until(lambda: transfers() == [0, 0, 0], 30, transfers)

@@ -1,5 +1,7 @@
 """Objects with more parts than one log entry releases."""
 
+import hashlib
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -69,3 +71,17 @@ def test_a_backup_restores_after_the_parts_that_were_waiting_in_it_are_gone(clus
     assert bodies.get(node, path).body == parts[7]
     bodies.wait_for_same_bodies(cluster.nodes, 1)
     assert rustfs_admin("metadata", "verify", "--deep", node=node).code == 0
+
+
+def test_the_metrics_count_the_reads_that_find_their_manifest_in_memory(cluster):
+    node, path, part = cluster.wait_for_leader(), "/parts/copied", os.urandom(5 << 20)
+    assert bodies.put(node, "/parts", b"").status == 200
+    assert bodies.put(node, "/parts/source", part).status == 200
+    upload, tag = bodies.new_upload(node, path), hashlib.md5(part).hexdigest()
+    for number in range(1, 67):
+        query = f"partNumber={number}&uploadId={upload}"
+        assert bodies.put(node, path, b"", {"x-amz-copy-source": "/parts/source"}, query=query).status == 200
+    assert bodies.complete_upload(node, path, upload, dict.fromkeys(range(1, 67), tag)).status == 200
+    for number in range(3):
+        assert bodies.get(node, path, number * len(part), number * len(part) + 9).body == part[:10]
+    assert [value(page(node), f"rustfs_metadata_part_cache_{kind}_total") for kind in ("misses", "hits")] == [1, 2]
