@@ -65,14 +65,14 @@ extension S3Operations {
                 size: info.size, tags: info.attributes.tags, modified: info.ageStartMilliseconds, request.facts,
                 to: &response.headers)
         }
-        guard let protection = info.protection else { return }
-        response.headers.add(protection.encryption, answering: request.headers)
-        if let retention = protection.lock.retention, try access.allows(.getObjectRetention, on: info, by: request.facts) {
+        guard let lock = info.protection?.lock else { return }
+        response.headers.add(info.protection?.encryption, answering: request.headers)
+        if let retention = lock.retention, try access.allows(.getObjectRetention, on: info, by: request.facts) {
             response.headers.add(name: "x-amz-object-lock-mode", value: retention.mode.name)
             response.headers.add(
                 name: "x-amz-object-lock-retain-until-date", value: ISODate.text(milliseconds: retention.untilMilliseconds))
         }
-        if let hold = protection.lock.legalHold.name, try access.allows(.getObjectLegalHold, on: info, by: request.facts) {
+        if let hold = lock.legalHold.name, try access.allows(.getObjectLegalHold, on: info, by: request.facts) {
             response.headers.add(name: "x-amz-object-lock-legal-hold", value: hold)
         }
     }

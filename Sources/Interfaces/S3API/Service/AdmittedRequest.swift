@@ -23,8 +23,13 @@ package struct AdmittedRequest: Sendable {
             domains: configuration.domains)
         var sent = S3HeaderPolicy.Sorted(try PresignedHeaders.merged(request.headers, with: target.query))
         let isOfAccount = sent.mayHave("x-amz-account-id") && sent.rest.contains(name: "x-amz-account-id")
-        let resource = isOfAccount ? target.resourceOfAccount : target
-        let routed = try S3Router.route(method: request.method, target: resource, headers: sent.rest)
+        let ofAccount = isOfAccount ? target.resourceOfAccount : nil
+        let routed =
+            if let ofAccount {
+                try S3Router.route(method: request.method, target: ofAccount, headers: sent.rest)
+            } else {
+                try S3Router.route(method: request.method, target: target, headers: sent.rest)
+            }
         let operation = routed.operation
         named = routed
 
@@ -35,7 +40,7 @@ package struct AdmittedRequest: Sendable {
         if operation == .notImplemented, let name = routed.missingName {
             if signature.identity.isAnonymous { throw .accessDenied() }
             guard routed == .unknownSubresource else { throw .notImplemented(operation: name) }
-            throw .unknownSubresource(S3Router.unknownSubresource(method: request.method, target: resource) ?? "")
+            throw .unknownSubresource(S3Router.unknownSubresource(method: request.method, target: ofAccount ?? target) ?? "")
         }
 
         try S3HeaderPolicy.check(sent.rest, of: operation)
@@ -58,7 +63,8 @@ package struct AdmittedRequest: Sendable {
         self.plan = plan
         if sent.mayHave("content-encoding") { S3HeaderPolicy.removeTransferCoding(from: &sent.rest) }
         self.request = S3Request(
-            operation: operation, method: request.method, bucket: resource.bucket, key: resource.key, query: resource.query,
+            operation: operation, method: request.method, bucket: ofAccount?.bucket ?? target.bucket,
+            key: ofAccount?.key ?? target.key, query: ofAccount?.query ?? target.query,
             host: sent.host, headers: sent.rest, identity: signature.identity, body: .none, requestID: requestID,
             nowMilliseconds: now,
             isSecure: request.isSecure, remoteAddress: request.remoteAddress, isVirtualHosted: target.isVirtualHosted,
