@@ -7,11 +7,14 @@ package import NIOCore
 @safe package final class BlockOpener {
     private let context = unsafe CCryptoBoringSSL_EVP_CIPHER_CTX_new()
 
-    package init(_ key: SymmetricKey, nonce: [UInt8]) {
-        precondition(key.bitCount == 256 && nonce.count == 12, "BoringSSL reads a key and a nonce of these sizes")
+    package init(_ key: SymmetricKey, nonce: GCMNonce) {
+        precondition(key.bitCount == 256, "BoringSSL reads a key of that size")
         let status = unsafe key.withUnsafeBytes { [context = unsafe context] key in
-            unsafe CCryptoBoringSSL_EVP_DecryptInit_ex(
-                context, CCryptoBoringSSL_EVP_aes_256_gcm(), nil, key.baseAddress?.assumingMemoryBound(to: UInt8.self), nonce)
+            unsafe nonce.withBytes { nonce in
+                unsafe CCryptoBoringSSL_EVP_DecryptInit_ex(
+                    context, CCryptoBoringSSL_EVP_aes_256_gcm(), nil, key.baseAddress?.assumingMemoryBound(to: UInt8.self),
+                    nonce)
+            }
         }
         precondition(status == 1, "out of memory")
     }

@@ -10,7 +10,7 @@ extension SymmetricKey {
     package static var tagByteCount: Int { 16 }
 
     /// Appends the ciphertext and its tag.
-    package func seal(_ plaintext: ByteBuffer, nonce: [UInt8], header: [UInt8], to sealed: inout ByteBuffer) {
+    package func seal(_ plaintext: ByteBuffer, nonce: GCMNonce, header: [UInt8], to sealed: inout ByteBuffer) {
         unsafe sealed.writeWithUnsafeMutableBytes(minimumWritableBytes: plaintext.readableBytes + Self.tagByteCount) { room in
             let written = unsafe plaintext.withUnsafeReadableBytes { unsafe apply(sealing: true, $0, nonce, header, room) }
             guard let written else { preconditionFailure("a key of 256 bits seals any block") }
@@ -19,7 +19,7 @@ extension SymmetricKey {
     }
 
     /// Appends the plaintext. - Returns: false, with nothing appended, if the block is not authentic.
-    package func open(_ sealed: ByteBuffer, nonce: [UInt8], header: [UInt8], to plaintext: inout ByteBuffer) -> Bool {
+    package func open(_ sealed: ByteBuffer, nonce: GCMNonce, header: [UInt8], to plaintext: inout ByteBuffer) -> Bool {
         guard sealed.readableBytes >= Self.tagByteCount else { return false }
         var written: Int?
         unsafe plaintext.writeWithUnsafeMutableBytes(minimumWritableBytes: sealed.readableBytes - Self.tagByteCount) { room in
@@ -31,7 +31,7 @@ extension SymmetricKey {
 
     /// - Returns: the length of the output, or nil if it fails.
     private func apply(
-        sealing: Bool, _ input: UnsafeRawBufferPointer, _ nonce: [UInt8], _ header: [UInt8],
+        sealing: Bool, _ input: UnsafeRawBufferPointer, _ nonce: GCMNonce, _ header: [UInt8],
         _ output: UnsafeMutableRawBufferPointer
     ) -> Int? {
         unsafe withUnsafeTemporaryAllocation(of: EVP_AEAD_CTX.self, capacity: 1) { memory -> Int? in
@@ -44,10 +44,12 @@ extension SymmetricKey {
             var written = 0
             if status == 1 {
                 let apply = unsafe sealing ? CCryptoBoringSSL_EVP_AEAD_CTX_seal : CCryptoBoringSSL_EVP_AEAD_CTX_open
-                status = unsafe apply(
-                    context, output.baseAddress?.assumingMemoryBound(to: UInt8.self), &written, output.count, nonce,
-                    nonce.count,
-                    input.baseAddress?.assumingMemoryBound(to: UInt8.self), input.count, header, header.count)
+                status = unsafe nonce.withBytes { nonce in
+                    unsafe apply(
+                        context, output.baseAddress?.assumingMemoryBound(to: UInt8.self), &written, output.count, nonce,
+                        GCMNonce.byteCount, input.baseAddress?.assumingMemoryBound(to: UInt8.self), input.count, header,
+                        header.count)
+                }
                 unsafe CCryptoBoringSSL_EVP_AEAD_CTX_cleanup(context)
                 unsafe CCryptoBoringSSL_OPENSSL_cleanse(context, MemoryLayout<EVP_AEAD_CTX>.size)
             }

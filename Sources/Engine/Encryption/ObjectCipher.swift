@@ -19,10 +19,10 @@ package final class ObjectCipher: Sendable {
     }
 
     /// One system call. swift-crypto makes one for every eight bytes.
-    private static func randomBytes(_ count: Int) -> [UInt8] {
-        var bytes = [UInt8](byteCountMax: count) { $0.append(repeating: 0, count: count) }
-        guard unsafe getentropy(&bytes, count) == 0 else { return bytes.map { _ in .random(in: .min ... .max) } }
-        return bytes
+    private static func randomNonce() -> GCMNonce {
+        var bits: UInt128 = 0
+        if unsafe getentropy(&bits, MemoryLayout<UInt128>.size) != 0 { bits = .random(in: .min ... .max) }
+        return GCMNonce(UInt64(truncatingIfNeeded: bits), high: UInt32(truncatingIfNeeded: bits >> 64))
     }
 
     // MARK: Blocks
@@ -31,12 +31,12 @@ package final class ObjectCipher: Sendable {
     struct Stream: Sendable {
         /// 0 for an object in one piece.
         let part: UInt16
-        var nonce = ObjectCipher.randomBytes(CipherLayout.nonceByteCount)
+        var nonce = ObjectCipher.randomNonce()
     }
 
     /// Appends blocks, of which the first has the number `first`. Unless they end the stream, they must be whole.
     func seal(_ plaintext: ByteBuffer, in stream: Stream, first: UInt64, isEnd: Bool, to sealed: inout ByteBuffer) {
-        if first == 0 { sealed.writeBytes(stream.nonce) }
+        if first == 0 { stream.nonce.write(to: &sealed) }
         let count = Int(CipherLayout.blockCount(of: UInt64(plaintext.readableBytes)))
         var rest = plaintext
         for index in 0..<count {
@@ -60,9 +60,9 @@ package final class ObjectCipher: Sendable {
     }
 
     /// The nonce and the authenticated data of a block, which tie it to its place.
-    private func position(_ stream: Stream, _ number: UInt64, isLast: Bool) -> (nonce: [UInt8], header: [UInt8]) {
+    private func position(_ stream: Stream, _ number: UInt64, isLast: Bool) -> (nonce: GCMNonce, header: [UInt8]) {
         var nonce = stream.nonce
-        for byte in 0..<8 where number > 0 { nonce[byte] ^= UInt8(truncatingIfNeeded: number >> (8 * byte)) }
+        nonce.low ^= number
         let context = encryption.context
         let header = [UInt8](byteCountMax: 11 + context.count) {
             $0.appendLittleEndian(stream.part)
@@ -84,7 +84,7 @@ package final class ObjectCipher: Sendable {
     /// - Throws: `.corruption`.
     package func open(_ sealed: ByteBuffer, part: UInt16 = 0) throws(EngineError) -> ByteBuffer {
         var sealed = sealed
-        guard let nonce = sealed.readBytes(length: CipherLayout.nonceByteCount) else { throw Self.notAuthentic }
+        guard let nonce = GCMNonce(reading: &sealed) else { throw Self.notAuthentic }
         var plaintext = ByteBufferAllocator().buffer(capacity: max(0, sealed.readableBytes - CipherLayout.tagByteCount))
         var number: UInt64 = 0
         repeat {

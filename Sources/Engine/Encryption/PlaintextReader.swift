@@ -1,3 +1,4 @@
+import AESGCM
 package import Engines
 package import MetadataState
 package import NIOCore
@@ -104,8 +105,9 @@ private final class EncryptedParts: Sendable {
         if let stream = last.withLock({ $0 }), stream.part == part.number { return stream }
         var stored = StoredBytes(
             base: base, goal: goal, unread: part.storedStart..<part.storedStart + UInt64(CipherLayout.nonceByteCount))
-        let nonce = try await stored.next(CipherLayout.nonceByteCount)
-        let stream = ObjectCipher.Stream(part: part.number, nonce: Array(nonce.readableBytesView))
+        var bytes = try await stored.next(CipherLayout.nonceByteCount)
+        guard let nonce = GCMNonce(reading: &bytes) else { throw ObjectCipher.notAuthentic }
+        let stream = ObjectCipher.Stream(part: part.number, nonce: nonce)
         last.withLock { $0 = stream }
         return stream
     }

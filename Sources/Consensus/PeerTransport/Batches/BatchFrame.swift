@@ -11,10 +11,6 @@ package enum BatchFrame {
     /// The lengths of the head and of the payload.
     package static let prefixByteCount = 8
     fileprivate static let keyByteCount = 32
-
-    fileprivate static func nonce(_ number: UInt64) -> [UInt8] {
-        (0..<12).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
-    }
 }
 
 /// The payload of frames to several peers.
@@ -23,7 +19,7 @@ package struct BatchPayload {
     fileprivate lazy var sealed: (key: SymmetricKey, bytes: ByteBuffer) = {
         let key = SymmetricKey(size: .bits256)
         var bytes = ByteBuffer(alignedCapacity: plaintext.readableBytes + SymmetricKey.tagByteCount)
-        key.seal(plaintext, nonce: BatchFrame.nonce(0), header: [], to: &bytes)
+        key.seal(plaintext, nonce: GCMNonce(0), header: [], to: &bytes)
         return (key, bytes)
     }()
 
@@ -52,7 +48,7 @@ package struct BatchFrameEncoder {
             _ = unsafe payload.sealed.key.withUnsafeBytes { unsafe secret.writeBytes($0) }
             rest = payload.sealed.bytes
         }
-        key.seal(secret, nonce: BatchFrame.nonce(number), header: Array(buffer: front), to: &front)
+        key.seal(secret, nonce: GCMNonce(number), header: Array(buffer: front), to: &front)
         number += 1
         return (front, rest)
     }
@@ -127,12 +123,12 @@ package struct BatchFrameDecoder {
         }
         var secret = ByteBuffer()
         guard let prefix = bytes.readBytes(length: BatchFrame.prefixByteCount),
-            key.open(bytes, nonce: BatchFrame.nonce(number), header: prefix, to: &secret),
+            key.open(bytes, nonce: GCMNonce(number), header: prefix, to: &secret),
             let message = secret.readSlice(length: Int(headLength))
         else { throw .notAuthentic }
         number += 1
         guard payloadLength > 0 else { return Head(bytes: message, payloadByteCount: 0) }
-        let opener = BlockOpener(SymmetricKey(data: Array(buffer: secret)), nonce: BatchFrame.nonce(0))
+        let opener = BlockOpener(SymmetricKey(data: Array(buffer: secret)), nonce: GCMNonce(0))
         return Head(bytes: message, opener: opener, payloadByteCount: Int(payloadLength))
     }
 }
