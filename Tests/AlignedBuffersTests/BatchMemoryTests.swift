@@ -8,42 +8,42 @@ struct BatchMemoryTests {
     private let memory = BatchMemory(trimmingEvery: .seconds(3_600))
 
     private func ends(of slot: UnsafeMutableRawPointer) -> [UInt8] {
-        unsafe [slot.load(as: UInt8.self), slot.load(fromByteOffset: BatchMemory.slotByteCount - 1, as: UInt8.self)]
+        [slot.load(as: UInt8.self), slot.load(fromByteOffset: BatchMemory.slotByteCount - 1, as: UInt8.self)]
     }
 
     private func takeAll() throws -> [UnsafeMutableRawPointer] {
-        try unsafe (0..<BatchMemory.slotCount).map { number in
-            guard let slot = unsafe memory.take() else { throw CancellationError() }
-            unsafe slot.storeBytes(of: UInt8(number + 1), as: UInt8.self)
-            unsafe slot.storeBytes(of: UInt8(number + 1), toByteOffset: BatchMemory.slotByteCount - 1, as: UInt8.self)
-            return unsafe slot
+        try (0..<BatchMemory.slotCount).map { number in
+            guard let slot = memory.take() else { throw CancellationError() }
+            slot.storeBytes(of: UInt8(number + 1), as: UInt8.self)
+            slot.storeBytes(of: UInt8(number + 1), toByteOffset: BatchMemory.slotByteCount - 1, as: UInt8.self)
+            return slot
         }
     }
 
     @Test("Slots run out, and the lowest free one is taken next")
     func slots() throws {
-        let slots = try unsafe takeAll()
-        let next = { unsafe Int(bitPattern: memory.take()) }
+        let slots = try takeAll()
+        let next = { Int(bitPattern: memory.take()) }
         #expect(next() == 0)
-        for number in [127, 5] { _ = unsafe memory.release(slots[number]) }
-        let expected = unsafe [Int(bitPattern: slots[5]), Int(bitPattern: slots[127]), 0]
+        for number in [127, 5] { _ = memory.release(slots[number]) }
+        let expected = [Int(bitPattern: slots[5]), Int(bitPattern: slots[127]), 0]
         #expect([next(), next(), next()] == expected)
-        let isOwn = unsafe [slots[0] - 1, slots[127] + BatchMemory.slotByteCount].map { unsafe memory.release($0) }
+        let isOwn = [slots[0] - 1, slots[127] + BatchMemory.slotByteCount].map { memory.release($0) }
         #expect(isOwn == [false, false])
     }
 
     @Test("Trimming gives up what has been idle for a whole interval, and nothing that is in use", arguments: [2, 5, 7])
     func trimming(step: Int) throws {
-        let slots = try unsafe takeAll()
+        let slots = try takeAll()
         let kept = stride(from: 1, to: BatchMemory.slotCount, by: step)
-        for number in 0..<BatchMemory.slotCount where !kept.contains(number) { _ = unsafe memory.release(slots[number]) }
-        let contents = { unsafe slots.map { unsafe ends(of: $0) } }
+        for number in 0..<BatchMemory.slotCount where !kept.contains(number) { _ = memory.release(slots[number]) }
+        let contents = { slots.map { ends(of: $0) } }
         let before = contents()
         memory.trim()
         #expect(contents() == before)
         memory.trim()
         #expect(kept.allSatisfy { contents()[$0] == before[$0] })
-        for number in kept { _ = unsafe memory.release(slots[number]) }
+        for number in kept { _ = memory.release(slots[number]) }
         for _ in 0..<2 { memory.trim() }
         #expect(contents().allSatisfy { $0 == [0, 0] })
     }
@@ -52,7 +52,7 @@ struct BatchMemoryTests {
     func buffers(byteCount: Int) {
         var buffer = ByteBuffer(alignedCapacity: byteCount)
         buffer.writeRepeatingByte(7, count: byteCount)
-        let address = unsafe buffer.withUnsafeReadableBytes { unsafe Int(bitPattern: $0.baseAddress) }
+        let address = buffer.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) }
         #expect(address.isMultiple(of: 4_096))
         var copy = buffer
         copy.setInteger(UInt8(8), at: 0)
