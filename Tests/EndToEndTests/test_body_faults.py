@@ -694,15 +694,18 @@ def test_a_single_node_with_large_bodies_becomes_a_cluster_in_place(own_cluster)
 
 
 def test_the_status_shows_what_a_peer_has_not_written(cluster, path):
-    leader, frozen = cluster.wait_for_leader(), followers(cluster)[0]
+    still, receiver = followers(cluster)
+    body = os.urandom(3 * MIB)
 
     def transfers():
-        return [status(leader)[name] for name in ("waiting_uploads", "outstanding_bytes", "unwritten_bytes")]
+        return [status(receiver)[name] for name in ("waiting_uploads", "outstanding_bytes", "unwritten_bytes")]
 
-    freeze(frozen.process)
-    try:
-        assert put(leader, path, os.urandom(MIB)).status == 200
-        wait_until(lambda: transfers() == [0, MIB, 0], STALL_SECONDS, transfers)
-    finally:
-        frozen.process.send_signal(signal.SIGCONT)
+    with put_in_progress(cluster, receiver, path, body) as upload:
+        freeze(still.process)
+        try:
+            upload.send(body[2 * MIB :])
+            wait_until(lambda: transfers()[1] >= 2 * MIB, STALL_SECONDS, transfers)
+            assert upload.reply().status == 200
+        finally:
+            still.process.send_signal(signal.SIGCONT)
     wait_until(lambda: transfers() == [0, 0, 0], 30, transfers)
