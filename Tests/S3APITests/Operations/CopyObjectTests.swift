@@ -84,8 +84,8 @@ struct CopyObjectTests {
         #expect(try await service.refusal(.HEAD, "/bucket/copy")?.code == "NoSuchKey")
     }
 
-    @Test("Damage that a sample misses keeps a copy from replacing an object", arguments: [false, true])
-    func damagedReplacement(isVersioned: Bool) async throws {
+    @Test("Damage that a sample misses keeps a copy from replacing an object", arguments: [false, true], [false, true])
+    func damagedReplacement(isVersioned: Bool, isPart: Bool) async throws {
         let service = try await service(17_000_000)
         if isVersioned {
             let document = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
@@ -96,15 +96,16 @@ struct CopyObjectTests {
         try service.engine.damageBody(at: 1_000_000)
         try await service.send(.PUT, "/bucket/old", body: "old")
         let before = try await service.send(.GET, "/bucket/old").body
-        #expect(try await service.refusal(.PUT, "/bucket/new", ["x-amz-copy-source": "/bucket/summed"])?.code == nil)
-        #expect(
-            try await service.refusal(.PUT, "/bucket/old", ["x-amz-copy-source": "/bucket/summed"])?.code == "InternalError")
-        #expect(try await service.send(.GET, "/bucket/old").body == before)
-        for (key, code) in [("absent", nil), ("old", "InternalError")] {
-            let upload = try #require(try await service.send(.POST, "/bucket/\(key)?uploads").element("UploadId"))
-            let part = "/bucket/\(key)?partNumber=1&uploadId=\(upload)"
-            #expect(try await service.refusal(.PUT, part, ["x-amz-copy-source": "/bucket/summed"])?.code == code)
+        // In this order, because samples include the place where a read has failed.
+        for (key, code) in [("new", nil), ("old", "InternalError")] {
+            var target = "/bucket/\(key)"
+            if isPart {
+                let upload = try #require(try await service.send(.POST, target + "?uploads").element("UploadId"))
+                target += "?partNumber=1&uploadId=\(upload)"
+            }
+            #expect(try await service.refusal(.PUT, target, ["x-amz-copy-source": "/bucket/summed"])?.code == code, "\(key)")
         }
+        #expect(try await service.send(.GET, "/bucket/old").body == before)
     }
 
     @Test("REPLACE takes the request's metadata")
