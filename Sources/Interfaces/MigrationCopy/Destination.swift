@@ -8,7 +8,7 @@ import Synchronization
 import TextFormats
 
 /// One of our buckets during a run: what its copies can keep of their originals. Whatever they lose is reported once.
-final class Destination: Sendable {
+final class Destination: CopyDestination {
     /// The bucket's settings while the objects are copied.
     struct Controls {
         var hasLock = false
@@ -34,6 +34,8 @@ final class Destination: Sendable {
         (self.client, self.bucket, self.controls, self.log) = (client, bucket, controls, log)
     }
 
+    var isOurs: Bool { true }
+    var ownsUploads: Bool { true }
     var keepsTimes: Bool { state.withLock { $0.keepsTimes } }
 
     func remark(_ text: String) {
@@ -53,7 +55,10 @@ final class Destination: Sendable {
     /// Whether the bucket's default retention would lock the copy although its original has no retention.
     func wouldLockAnew(_ object: SourceObject) -> Bool { controls.hasDefaultRetention && object.activeRetention == nil }
 
-    /// For the PutObject or CreateMultipartUpload that makes the copy.
+    func locks(_ object: SourceObject) -> Bool { controls.hasLock && object.isLocked || wouldLockAnew(object) }
+
+    func needsMD5(_ object: SourceObject) -> Bool { false }
+
     func headers(for object: SourceObject) async throws -> [String: String] {
         var headers = object.headers
         if state.withLock({ $0.keepsTimes }) { headers[Self.timeHeader] = object.keptMilliseconds.map(ISODate.text) }
@@ -74,6 +79,19 @@ final class Destination: Sendable {
         }
         if object.head.lock.legalHold == .on { headers["x-amz-object-lock-legal-hold"] = "ON" }
         return headers
+    }
+
+    /// Removes the retention that has kept the bucket's default away.
+    func finish(_ object: SourceObject, key: ObjectKey, answer: HTTPHeaders) async {
+        guard wouldLockAnew(object), let version = answer.first(name: "x-amz-version-id") else { return }
+        do {
+            try await retrying {
+                try await setRetention(nil, of: key, version: version)
+            }
+        } catch {
+            remark(
+                "some copies stay in governance mode for a day, which only a key with s3:BypassGovernanceRetention avoids")
+        }
     }
 
     func setRetention(_ retention: Retention?, of key: ObjectKey, version: String?) async throws {
@@ -113,14 +131,5 @@ extension S3Client {
         guard let refusal = await refusal(of: headers, in: bucket) else { return }
         if refusal.code == "NotImplemented" { throw refusal }
         if refusal.code == "KMS.NotFoundException" { throw MigrationError.missingKey(keyID) }
-    }
-}
-
-extension BucketEncryption.Default {
-    var headers: [String: String] {
-        var headers: [String: String] = [:]
-        headers["x-amz-server-side-encryption"] = kind.algorithmName
-        if !keyID.isEmpty { headers["x-amz-server-side-encryption-aws-kms-key-id"] = keyID }
-        return headers
     }
 }

@@ -74,7 +74,7 @@ struct KeyCopy {
             let object = try await original(newest)
             _ = try await (object.attributes(), object.md5())
         }
-        let (log, target) = (run.log, EndpointTarget(destination, key: key, newest: present.last))
+        let (log, target) = (run.log, EndpointTarget(destination, key: key, newest: present.last?.liveETag))
         func add(_ version: SourceVersion) async throws {
             if version.isDeleteMarker {
                 try await target.putDeleteMarker()

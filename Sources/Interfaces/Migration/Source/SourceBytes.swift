@@ -16,7 +16,7 @@ package actor SourceBytes: StreamedContent {
 
     package nonisolated let byteCount: UInt64
     package nonisolated let checks: Checks
-    private let body: S3Client.Body
+    private let pieces: BytePieces
     private let progress: @Sendable (Int) -> Void
     private var hasher: ContentHasher
     /// That of `checks`, after what was given so far.
@@ -25,8 +25,8 @@ package actor SourceBytes: StreamedContent {
     private(set) var hasMismatched = false
     private var readCount: UInt64 = 0
 
-    init(_ body: S3Client.Body, byteCount: UInt64, checks: Checks, progress: @escaping @Sendable (Int) -> Void) {
-        self.body = body
+    init(_ pieces: @escaping BytePieces, byteCount: UInt64, checks: Checks, progress: @escaping @Sendable (Int) -> Void) {
+        self.pieces = pieces
         self.byteCount = byteCount
         self.checks = checks
         self.progress = progress
@@ -44,7 +44,7 @@ package actor SourceBytes: StreamedContent {
     package var crc64: ObjectChecksum? { hasher.objectChecksum }
 
     package func next() async throws -> ByteBuffer? {
-        let bytes = try await body.read()
+        let bytes = try await pieces()
         if let bytes {
             hasher.update(bytes)
             summer.update(bytes)
@@ -52,7 +52,7 @@ package actor SourceBytes: StreamedContent {
             readCount += UInt64(bytes.readableBytes)
             if readCount < byteCount { return bytes }
         }
-        guard readCount == byteCount, try await body.read() == nil else {
+        guard readCount == byteCount, try await pieces() == nil else {
             throw MigrationError("the object's length differs from its declared length", kind: .unreachable)
         }
         if let expected = checks.md5, expected != md5 { hasMismatched = true }

@@ -4,12 +4,13 @@ import S3Requests
 import SharedOperations
 import TextFormats
 
-/// What another server says about an object in the headers of its answer.
+/// What is known of an object before its bytes are read, such as from the headers of another server's answer.
 package struct SourceHead: Sendable {
     /// Whether the ETag is made of the bytes as ours are: their MD5, or the MD5 of the MD5s of the parts.
     package enum Digest: Sendable {
         case certain
         /// SSE-S3 at MinIO. That depends on the release and the options with which the object was written.
+        /// Also most of our own objects.
         case likely
         /// SSE-KMS, SSE-C, or a tag of another form.
         case absent

@@ -16,6 +16,9 @@ package struct SourceVersion: Hashable, Sendable {
     package let size: UInt64
     package let modifiedMilliseconds: UInt64
 
+    /// Nil for a delete marker.
+    package var liveETag: EntityTag? { isDeleteMarker ? nil : etag }
+
     /// Tells it from the key's other versions, in a few bytes. The id alone does not, because the version `null` can be replaced.
     var fingerprint: String {
         Hexadecimal.encode(SHA256.hash(data: Array("\(modifiedMilliseconds) \(id ?? "")".utf8)).prefix(16)).text
@@ -49,11 +52,7 @@ package struct SourcePage: Sendable {
 
     package init(_ document: XMLElement, isInOrder: Bool = false) throws {
         let isEncoded = document.value("EncodingType") == "url"
-        func bytes(_ element: XMLElement?) throws -> [UInt8] {
-            let text = Array((element?.text ?? "").utf8)
-            guard isEncoded else { return text }
-            return try S3Target.percentDecoded(text.map { $0 == UInt8(ascii: "+") ? 0x20 : $0 }[...])
-        }
+        func bytes(_ element: XMLElement?) throws -> [UInt8] { try element?.keyBytes(isEncoded: isEncoded) ?? [] }
         let listed = try document.children.filter { ["Contents", "Version", "DeleteMarker"].contains($0.name) }
             .map { try SourceVersion($0, key: try bytes($0.child("Key"))) }
         versions = isInOrder ? listed : Self.ordered(listed)
@@ -124,4 +123,10 @@ extension [UInt8] {
 
 extension XMLElement {
     package func all(_ name: String) -> [XMLElement] { children.filter { $0.name == name } }
+
+    /// - Parameter isEncoded: whether the listing says that its `EncodingType` is `url`.
+    func keyBytes(isEncoded: Bool) throws -> [UInt8] {
+        guard isEncoded else { return Array(text.utf8) }
+        return try S3Target.percentDecoded(text.utf8.map { $0 == UInt8(ascii: "+") ? 0x20 : $0 }[...])
+    }
 }
