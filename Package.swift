@@ -151,6 +151,7 @@ let package = Package(
         module("Sources/Interfaces/CInflate"),
         .systemLibrary(name: "CNGHTTP2", path: "Sources/Interfaces/CNGHTTP2", providers: [.apt(["libnghttp2-dev"])]),
         module("Sources/Interfaces/Doctor", ["AdminDocuments"]),
+        module("Sources/Interfaces/FeedDelivery", ["Checksum", "Engines", "MetadataState", "Crypto"]),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
@@ -184,9 +185,17 @@ let package = Package(
                 "SavedFiles", "SharedOperations", "TextFormats", "Crypto", "NIOCore", "NIOHTTP1",
             ]),
         module(
+            "Sources/Interfaces/Mirroring",
+            [
+                "Encryption", "Engines", "FeedDelivery", "MetadataState", "Migration", "S3API", "S3Requests", "TextFormats",
+                "Crypto",
+                "Logging", "NIOCore", "NIOHTTP1",
+            ]),
+        module(
             "Sources/Interfaces/Notifications",
             [
-                "Addresses", "Authorization", "Checksum", "Engines", "IAM", "MetadataState", "S3API", "SharedOperations",
+                "Addresses", "Authorization", "Checksum", "Engines", "FeedDelivery", "IAM", "MetadataState", "S3API",
+                "SharedOperations",
                 "TextFormats", "WebRequests", "Crypto", "Logging",
             ]),
         module(
@@ -234,8 +243,10 @@ let package = Package(
             "Sources/Programs/rustfs-metadata",
             [
                 "AccessLog", "AccessPolicy", "Addresses", "AdminAPI", "AdminDocuments", "Authorization", "Backup", "BodyCore",
-                "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FileAccess", "GRPCAPI", "GRPCServer",
-                "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Notifications", "OpenID",
+                "BodyReplication", "CJemalloc", "Encryption", "Engines", "Fairness", "FeedDelivery", "FileAccess", "GRPCAPI",
+                "GRPCServer",
+                "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "Mirroring",
+                "Notifications", "OpenID",
                 "PeerTransport", "ProgramMain", "Raft", "ReplicaCore", "Replication", "RequestLog", "RustFSMetadata", "S3API",
                 "S3Requests", "SavedFiles",
                 "ServerSettings", "SharedOperations", "SnapshotLocations", "TLSCertificates", "Telemetry", "TextFormats",
@@ -305,6 +316,7 @@ let package = Package(
                 "NIOCore", "NIOPosix",
             ]),
         tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
+        tests("Tests/FeedDeliveryTests", ["FeedDelivery", "MetadataState"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),
         tests(
             "Tests/GRPCAPITests",
@@ -342,9 +354,10 @@ let package = Package(
         tests("Tests/MigrationCopyTests", ["AccessPolicy", "MetadataState", "Migration", "MigrationCopy"]),
         tests("Tests/MigrationTests", ["MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
+        tests("Tests/MirroringTests", ["FeedDelivery", "MetadataState", "Mirroring"]),
         tests(
             "Tests/NotificationsTests",
-            ["Engines", "MetadataState", "Notifications", "S3API", "TextFormats", "Logging", "NIOCore"]),
+            ["Engines", "FeedDelivery", "MetadataState", "Notifications", "S3API", "TextFormats", "Logging", "NIOCore"]),
         tests(
             "Tests/ObjectDataStoreTests",
             [

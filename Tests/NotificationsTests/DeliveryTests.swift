@@ -1,4 +1,5 @@
 import Engines
+import FeedDelivery
 import Foundation
 import Logging
 import MetadataState

@@ -1,3 +1,4 @@
+import FeedDelivery
 import Notifications
 import Testing
 

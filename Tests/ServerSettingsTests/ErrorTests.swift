@@ -18,6 +18,21 @@ struct ErrorTests {
 
     /// Each is a file and the beginning of the one error that it must cause.
     static let wrongFiles: [(String, String)] = [
+        (
+            "mirrors:\n  - {name: a, bucket: b, url: 'https://h', access_key: abc, secret_key: 12345678}",
+            "t.yaml:2: mirrors[0].to_bucket: "
+        ),
+        (
+            "mirrors:\n  - {name: a, bucket: b, to_bucket: c/d, url: 'https://h', access_key: abc, secret_key: 12345678}",
+            "t.yaml:2: mirrors[0].to_bucket: may contain only"
+        ),
+        (
+            """
+            mirrors:
+              - {name: a, bucket: b, prefix: x/, to_bucket: c, url: 'https://h', access_key: abc, secret_key: 12345678}
+              - {name: z, bucket: y, to_bucket: c, url: 'https://h', access_key: abc, secret_key: 12345678}
+            """, "t.yaml:3: mirrors[1].name: would write the same keys of the same bucket as the mirror 'a'"
+        ),
         // Unknown keys.
         ("s4:\n  address: 'a:1'", "t.yaml:1: s4: unknown key; did you mean 's3'?"),
         ("s3:\n  adress: 'a:1'", "t.yaml:2: s3.adress: unknown key; did you mean 'address'?"),

@@ -1,14 +1,13 @@
 package import Addresses
 
 extension ServerConfiguration {
-    /// The S3 server that still has objects of some buckets.
-    package struct ReadThrough: Sendable, Equatable {
+    /// Another S3 server, and how to reach it.
+    package struct OtherServer: Sendable, Equatable {
         package var url: ServiceURL
         package var region: String
         package var credentials: ClientCredentials
         /// PEM; nil: the system's authorities.
         package var authorityFile: String?
-        package var buckets: Set<String>
 
         /// Nil: a problem was reported.
         init?(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
@@ -18,10 +17,23 @@ extension ServerConfiguration {
             let authority = section.optional("ca_file", .path)
             if let authority { reader.checkReadable(authority) }
             authorityFile = authority?.value
-            buckets = Set(section.values("buckets", .text("name")).map(\.value))
-            if buckets.isEmpty { reader.report(at: section.origin, key: "\(section.path).buckets", "must name a bucket") }
             guard let url, let credentials else { return nil }
             (self.url, self.credentials) = (url.value, credentials)
+        }
+    }
+
+    /// The S3 server that still has objects of some buckets.
+    package struct ReadThrough: Sendable, Equatable {
+        package var server: OtherServer
+        package var buckets: Set<String>
+
+        /// Nil: a problem was reported.
+        init?(reading section: ConfigurationSection, _ reader: ConfigurationReader) {
+            let server = OtherServer(reading: section, reader)
+            buckets = Set(section.values("buckets", .text("name")).map(\.value))
+            if buckets.isEmpty { reader.report(at: section.origin, key: "\(section.path).buckets", "must name a bucket") }
+            guard let server else { return nil }
+            self.server = server
         }
     }
 }

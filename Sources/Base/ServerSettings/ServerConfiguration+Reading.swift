@@ -52,6 +52,7 @@ extension ServerConfiguration {
         let openID = root.section("openid") { OpenIDKeys(reading: $0) }
         let notifications = root.section("notifications") { NotificationKeys(reading: $0) }
         let readThrough = root.optionalSection("read_through") { ReadThrough(reading: $0, reader) } ?? nil
+        let mirrors = Mirror.all(in: root, reader)
         let outbound = root.section("outbound") { OutboundPolicy(reading: $0) }
         let bootstrap = root.section("bootstrap") { BootstrapKeys(reading: $0, reader) }
 
@@ -88,6 +89,7 @@ extension ServerConfiguration {
             storage: storage, stores: stores, metadata: metadata.value,
             bootstrap: bootstrap.value)
         self.readThrough = readThrough
+        self.mirrors = mirrors
         self.outbound = outbound
         if !data.isGiven { startNote = DefaultDataDirectory.startNote(for: directory) }
     }

@@ -19,6 +19,7 @@ package struct ServerConfiguration: Sendable, Equatable {
     package var openID: OpenID
     package var notifications: Notifications
     package var readThrough: ReadThrough?
+    package var mirrors: [Mirror] = []
     package var outbound = OutboundPolicy()
     /// The path of the file that `DefaultDataDirectory.noteStart` creates; nil if the node needs none.
     var startNote: String?

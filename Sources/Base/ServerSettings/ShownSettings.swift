@@ -6,11 +6,11 @@ struct ShownSettings {
         "bucket", "buckets", "cache_path", "canonical_id", "client_ids", "cors_origins", "data_dir", "default_key", "domains",
         "hosts",
         "kv_path", "log_dir", "mount", "mx_path", "name", "namespace", "prefix", "region", "site", "snapshot_dir",
-        "storage_class", "trusted_proxies", "zone",
+        "storage_class", "to_bucket", "trusted_proxies", "zone",
     ]
 
     /// Prefixes of the keys whose files are read again while the node runs.
-    private static let reloadedKeys = ["admin.", "stores[", "read_through.", "encryption.vault.", "log."]
+    private static let reloadedKeys = ["admin.", "stores[", "read_through.", "mirrors[", "encryption.vault.", "log."]
 
     private var entries: [(key: String, text: String)] = []
     /// Under the key of the plain form, also if the value comes from a file.

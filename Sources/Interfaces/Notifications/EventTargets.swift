@@ -1,3 +1,4 @@
+import FeedDelivery
 import S3API
 
 /// The targets of the configuration, for requests that name them.

@@ -1,15 +1,10 @@
 package import Engines
+import FeedDelivery
 package import Logging
 import MetadataState
 
 /// Tells targets of the changes that buckets want them to hear of, as long as this node is in charge of that.
-///
-/// Each target is served by itself, and each key's events in the order of the log. Its position in the change feed is replicated
-/// every few seconds. So another node goes on where this one ends, and repeats what was delivered since.
 package struct Notifier<Engine: CoordinatedEngine>: Sendable {
-    /// How often to check for leadership.
-    private static var pollPause: Duration { .milliseconds(200) }
-
     let engine: Engine
     let region: String
     let figures: DeliveryFigures
@@ -22,25 +17,49 @@ package struct Notifier<Engine: CoordinatedEngine>: Sendable {
     package func worker(for target: any EventTarget) -> Worker {
         // The metrics list the target before its first event.
         figures.change(target.name) { _ in }
-        let schedule = WorkerSchedule(every: Self.pollPause, on: .leader)
-        return Worker("notifications/\(target.name)", schedule, unit: "events", state: Delivery<Engine>?.none) {
-            delivery, context in
-            do throws(EngineError) {
-                if delivery == nil { delivery = try await Delivery(target, self, context) }
-                return try await delivery?.step() ?? .idle
-            } catch {
-                // A stop interrupts the reading of the feed, and must still save the position.
-                if !Task.isCancelled { end(&delivery, to: target) }
-                throw error
-            }
-        } standBy: { delivery in
-            end(&delivery, to: target)
-        } stop: { delivery in
-            await delivery?.leave()
-        }
+        return Subscriber(target: target, notifier: self, rules: Subscriptions(of: target.name, region: region))
+            .worker(unit: "events", on: engine)
+    }
+}
+
+private struct Subscriber<Engine: CoordinatedEngine>: FeedConsumer {
+    let target: any EventTarget
+    let notifier: Notifier<Engine>
+    var rules: Subscriptions
+
+    var workerName: String { "notifications/\(target.name)" }
+    var limits: DeliveryLimits { target.limits }
+    var canCatchUp: Bool { false }
+
+    mutating func events(in page: ListChangesPage, after start: CommitPosition) async throws(EngineError)
+        -> [Subscriptions.Item]
+    {
+        try await rules.events(in: page, after: start, notifier.engine)
     }
 
-    private func end(_ delivery: inout Delivery<Engine>?, to target: any EventTarget) {
-        if delivery.take() != nil { figures.change(target.name) { $0.waitingSince = nil } }
+    func take(_ events: [EventMessage.Record]) async throws(DeliveryProblem) {
+        try await target.take(EventMessage(events).bytes)
+    }
+
+    func note(_ news: DeliveryNews) {
+        let (name, figures, logger) = (target.name, notifier.figures, notifier.logger)
+        switch news {
+        case .began: break
+        case .ended, .idle: figures.change(name) { $0.waitingSince = nil }
+        case .waiting(let since, let keptSince): figures.change(name) { ($0.waitingSince, $0.keptSince) = (since, keptSince) }
+        case .delivered(let count): figures.change(name) { $0.deliveredCount += UInt64(count) }
+        case .failed(let problem, let position, let isFirst):
+            figures.change(name) { $0.failureCount += 1 }
+            guard isFirst else { return }
+            logger.warning(
+                "A notification target is not accepting events; delivery will be retried",
+                metadata: ["target": "\(name)", "reason": "\(problem)", "change": "\(position.index)-\(position.offset)"])
+        case .recovered: logger.notice("A notification target is accepting events again", metadata: ["target": "\(name)"])
+        case .gap(let position):
+            logger.error(
+                "Changes expired before they were delivered to a notification target",
+                metadata: ["target": "\(name)", "behind": "\(position.index)"])
+            figures.change(name) { $0.gapCount += 1 }
+        }
     }
 }

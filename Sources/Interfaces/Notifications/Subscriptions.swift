@@ -1,5 +1,5 @@
-import Crypto
 import Engines
+import FeedDelivery
 import IAM
 import MetadataState
 import S3API
@@ -82,13 +82,9 @@ struct Subscriptions {
         guard let event = ObjectEvent(record) else { return nil }
         let rule = rules.all.first { $0.start.index(in: history) < change.position.index && $0.wants(event, key: record.key) }
         guard let rule else { return nil }
-        // Lanes are stored, and nobody should be able to choose a key that shares the lane of somebody else's.
-        let lane = SHA256.hash(data: Array("\(record.bucket)/".utf8) + record.key).prefix(8).reduce(UInt64(0)) {
-            $0 << 8 | UInt64($1)
-        }
         var told = EventMessage.Record(change, event, rule: rule.id, owner: rules.owner, region: region)
         if rule.alias != nil { told.path = "\(record.bucket)/\(String(decoding: record.key, as: UTF8.self))" }
-        return Item(told, lane: lane, position: change.position, timestamp: record.timestamp)
+        return Item(told, for: change)
     }
 
     // MARK: Edits

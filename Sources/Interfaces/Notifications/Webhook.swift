@@ -1,5 +1,6 @@
 package import Addresses
 import Crypto
+package import FeedDelivery
 import Foundation
 import Synchronization
 import WebRequests

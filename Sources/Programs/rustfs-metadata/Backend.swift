@@ -9,6 +9,7 @@ import KeyManagement
 import KeyValueStore
 import Logging
 import MetadataState
+import Mirroring
 import NIOCore
 import NIOPosix
 import Notifications
@@ -46,6 +47,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     let lifecycle: LifecycleWorker
     let coordinator: Coordinator
     let keys: KeyManager
+    let mirrors: [Mirror]
     /// It stays empty if the configuration turns it off.
     let gate: TenantGate
 
@@ -105,6 +107,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             engine: engine, accounts: service.credentials, sealer: SecretSealer(masterSecrets: masterSecrets))
         let keys = KeyManager(configuration.encryption, sealingKeys: sealingKeys, logger: logger)
         self.keys = keys
+        mirrors = Mirror.all(in: configuration, of: engine, keys: keys, logger: logger)
         engine.workers.start([keys.worker])
         // In a bucket that is read through, an expired object would come back from the source.
         let (isEnabled, readThrough) = (configuration.lifecycle.isEnabled, configuration.readThrough?.buckets ?? [])

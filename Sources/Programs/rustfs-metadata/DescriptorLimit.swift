@@ -87,7 +87,9 @@ struct ConnectionLimits {
         if hasGRPC {
             listeners.append(DescriptorBudget.Listener(connectionCountMax: wanted, weight: 2, upstreamCount: outsideCount))
         }
-        let budget = DescriptorBudget(limit: limit, coreCount: System.coreCount, listeners: listeners)
+        // Each copy has a connection and a body. The feed, a pass and an operator's comparison may all run at once.
+        let mirrorCount = configuration.mirrors.reduce(0) { $0 + 4 * $1.concurrency }
+        let budget = DescriptorBudget(limit: limit - mirrorCount, coreCount: System.coreCount, listeners: listeners)
         s3 = budget.connectionCounts[0]
         admin = budget.connectionCounts[1]
         grpc = hasGRPC ? budget.connectionCounts[listeners.count - 1] : 0

@@ -47,7 +47,8 @@ extension ServerConfiguration {
             if let path { watches.append(AuthorityWatch(name: name, setting: "\(section).ca_file", path: path)) }
         }
         add("vault_ca", "encryption.vault", encryption.vault?.authorityFile)
-        add("read_through_ca", "read_through", readThrough?.authorityFile)
+        add("read_through_ca", "read_through", readThrough?.server.authorityFile)
+        for mirror in mirrors { add("mirror_ca/\(mirror.name)", "mirrors[\(mirror.name)]", mirror.server.authorityFile) }
         add("access_log_ca", "log.access", log.access.authorityFile)
         for store in stores { add("store_ca/\(store.name)", "stores[\(store.name)]", store.authorityFile) }
         for hook in notifications.webhooks {

@@ -1,3 +1,4 @@
+import FeedDelivery
 import Foundation
 import Notifications
 import ServerSettings

@@ -3,7 +3,7 @@ import S3Requests
 import ServerSettings
 
 extension S3Client {
-    init(_ from: ServerConfiguration.ReadThrough) async throws(S3Failure) {
+    init(_ from: ServerConfiguration.OtherServer) async throws(S3Failure) {
         func source(_ key: ServerConfiguration.ClientCredentials.Key) -> ClientKeys.Source {
             switch key {
             case .text(let text): .text(text)

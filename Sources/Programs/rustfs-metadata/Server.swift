@@ -12,6 +12,7 @@ import KeyManagement
 import Logging
 import MetadataState
 import Migration
+import Mirroring
 import NIOCore
 import NIOPosix
 import Notifications
@@ -143,11 +144,11 @@ private struct Node: Sendable {
         }
         guard let from = configuration.readThrough else { return try await run(front: { _ in engine }) }
         let source: S3Client
-        do { source = try await S3Client(from) } catch {
+        do { source = try await S3Client(from.server) } catch {
             await engine.close()
             throw error
         }
-        logger.notice("Buckets are read through from another server", metadata: ["source": "\(from.url)"])
+        logger.notice("Buckets are read through from another server", metadata: ["source": "\(from.server.url)"])
         try await run(front: { keys in
             let front = ReadThroughEngine(engine, source: source, buckets: from.buckets, keys: keys, logger: logger)
             engine.workers.start([front.worker])
@@ -256,7 +257,7 @@ private struct Node: Sendable {
             workers += SupplyWatch(engine: engine, keys: backend.keys, logger: logger).workers
             workers += backend.s3Handler.configuration.levels.workers(of: engine)
         }
-        return workers + EventTargets(configuration).all.map(notifier.worker)
+        return workers + EventTargets(configuration).all.map(notifier.worker) + backend.mirrors.flatMap(\.workers)
     }
 
     /// Keeps serving while load balancers notice that the node is not ready. A node that restarts itself cannot serve anyway.

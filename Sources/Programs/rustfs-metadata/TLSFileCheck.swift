@@ -21,7 +21,12 @@ enum TLSFileCheck {
             guard let problem = problem(webhook.authorityFile) else { continue }
             report(.warning, "notifications.webhooks[\(index)].ca_file", problem)
         }
-        if let problem = problem(configuration.readThrough?.authorityFile) { report(.warning, "read_through.ca_file", problem) }
+        if let problem = problem(configuration.readThrough?.server.authorityFile) {
+            report(.warning, "read_through.ca_file", problem)
+        }
+        for (index, mirror) in configuration.mirrors.enumerated() {
+            if let problem = problem(mirror.server.authorityFile) { report(.warning, "mirrors[\(index)].ca_file", problem) }
+        }
     }
 
     private static func problem(_ authorityFile: String?) -> String? {

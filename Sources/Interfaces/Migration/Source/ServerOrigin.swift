@@ -15,7 +15,7 @@ extension SourceObject {
     }
 
     /// - Parameter version: nil: the newest.
-    init(_ client: S3Client, bucket: String, key: ObjectKey, version: String?) async throws {
+    package init(_ client: S3Client, bucket: String, key: ObjectKey, version: String?) async throws {
         let origin = try await ServerOrigin(client, bucket: bucket, key: key, version: version)
         self.init(origin.head, tagging: origin.tagging, origin: origin)
     }
@@ -66,11 +66,7 @@ private struct ServerOrigin: ObjectOrigin {
 
     /// Not every server tells in its headers whether there are tags, and policies depend on them.
     private func tags() async throws -> [ResourceTag] {
-        let tagging = S3Client.Request(bucket: name.bucket, key: name.key, query: ["versionId": name.version, "tagging": ""])
-        do {
-            return try await (client.document("Tagging", tagging).child("TagSet")?.children ?? [])
-                .map { ResourceTag(key: $0.child("Key")?.text ?? "", value: $0.child("Value")?.text ?? "") }
-        } catch let error as MigrationError where error.status == 501 { return [] }
+        try await client.tags(of: name.key, version: name.version, in: name.bucket)
     }
 
     /// - Returns: nil if there are no tags.

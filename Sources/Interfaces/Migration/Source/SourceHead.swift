@@ -114,5 +114,6 @@ package struct SourceHead: Sendable {
 }
 
 extension HTTPHeaders {
+    package var areOurs: Bool { self["server"].contains("rustfs-metadata") || contains(name: "x-rustfs-consistency") }
     package var areOfMinIO: Bool { self["server"].contains { $0.hasPrefix("MinIO") } }
 }

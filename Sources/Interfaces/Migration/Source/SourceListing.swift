@@ -1,5 +1,6 @@
 package import MetadataState
 package import S3Requests
+import TextFormats
 
 /// Goes through a bucket, page by page or key by key.
 package struct SourceListing {
@@ -71,6 +72,16 @@ package struct SourceListing {
         }
     }
 
+    /// The newest versions of this key if it is the next one, oldest first. It passes over the others, however many there are.
+    package mutating func newestVersions(of key: ObjectKey, countMax: Int) async throws -> [SourceVersion] {
+        var history: [SourceVersion] = []
+        while try await nextKey() == key {
+            let version = pending.removeFirst()
+            if history.count < countMax { history.append(version) }
+        }
+        return history.reversed()
+    }
+
     /// All versions of the next key, oldest first.
     package mutating func nextHistory() async throws -> [SourceVersion]? {
         guard let key = try await nextKey() else { return nil }
@@ -102,10 +113,20 @@ extension S3Client {
         }
     }
 
-    /// All versions of one key, oldest first.
-    package func history(of key: ObjectKey, in bucket: String) async throws -> [SourceVersion] {
-        var listing = SourceListing(self, bucket: bucket, versionsOf: key)
-        return try await listing.nextKey() == key ? try await listing.nextHistory() ?? [] : []
+    /// The newest versions of one key, oldest first.
+    package func history(of key: ObjectKey, in bucket: String, countMax: Int = .max) async throws -> [SourceVersion] {
+        var (listing, history) = (SourceListing(self, bucket: bucket, versionsOf: key), [SourceVersion]())
+        try await listing.readVersions(of: key, atMost: countMax) { history.append($0) }
+        return history.reversed()
+    }
+
+    /// Empty if the server has no tags at all.
+    package func tags(of key: ObjectKey, version: String?, in bucket: String) async throws -> [ResourceTag] {
+        let tagging = Request(bucket: bucket, key: key, query: ["versionId": version, "tagging": ""])
+        do {
+            return try await (document("Tagging", tagging).child("TagSet")?.children ?? [])
+                .map { ResourceTag(key: $0.child("Key")?.text ?? "", value: $0.child("Value")?.text ?? "") }
+        } catch let error as MigrationError where error.status == 501 { return [] }
     }
 }
 

@@ -1,3 +1,4 @@
+import Crypto
 package import MetadataState
 
 /// Decides which of a target's pending events are sent when, without a clock or any I/O.
@@ -14,6 +15,14 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
 
         package init(_ event: Event, lane: UInt64, position: CommitPosition, timestamp: UInt64) {
             (self.event, self.lane, self.position, self.timestamp) = (event, lane, position, timestamp)
+        }
+
+        /// In the lane of the change's key.
+        package init(_ event: Event, for change: ListedChange) {
+            // Lanes are stored, and nobody should be able to choose a key that shares the lane of somebody else's.
+            let hash = SHA256.hash(data: Array("\(change.record.bucket)/".utf8) + change.record.key)
+            let lane = hash.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            self.init(event, lane: lane, position: change.position, timestamp: change.record.timestamp)
         }
     }
 
@@ -252,7 +261,7 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
 
 extension CommitPosition {
     /// Nothing is between the two.
-    var previous: CommitPosition {
+    package var previous: CommitPosition {
         offset == 0 ? CommitPosition(index: index - 1, offset: .max) : CommitPosition(index: index, offset: offset - 1)
     }
 }

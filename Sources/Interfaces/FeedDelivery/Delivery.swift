@@ -1,10 +1,9 @@
 import Engines
-import Logging
 import MetadataState
 
 /// The way of one target through the change feed: does what its `DeliveryQueue` decides.
-struct Delivery<Engine: CoordinatedEngine> {
-    private typealias Queue = DeliveryQueue<EventMessage.Record>
+struct Delivery<Target: FeedConsumer> {
+    private typealias Queue = DeliveryQueue<Target.Event>
 
     /// Between two writes of the position while events flow.
     private static var savePause: Duration { .seconds(3) }
@@ -13,12 +12,11 @@ struct Delivery<Engine: CoordinatedEngine> {
     /// For as long it waits for a change at once.
     private static var waitMilliseconds: UInt64 { 1000 }
 
-    private let target: any EventTarget
-    private let notifier: Notifier<Engine>
+    private var target: Target
+    private let engine: any CoordinatedEngine
     private let context: WorkerContext
     /// Holds at most one for each message in flight, one for the feed and one tick.
     private let signals = AsyncStream<DeliverySignal>.makeStream()
-    private var rules: Subscriptions
     private var queue: Queue
     private var saved: SavedProgress
     /// 0: there has been no change yet.
@@ -32,17 +30,16 @@ struct Delivery<Engine: CoordinatedEngine> {
     /// How long after `savedAt` the progress is due to be saved. Nil: nothing has happened since.
     private var saveDelay: Duration?
 
-    private var engine: Engine { notifier.engine }
-
-    init(_ target: any EventTarget, _ notifier: Notifier<Engine>, _ context: WorkerContext) async throws(EngineError) {
+    init(to target: Target, from engine: some CoordinatedEngine, _ context: WorkerContext) async throws(EngineError) {
         // With it, all that the node before has written is here.
-        let feed = try await notifier.engine.listChanges(ListChanges(after: nil, maxChanges: 1, read: .linearizable))
-        let saved = try await SavedProgress(of: target.name, history: feed.history, start: feed.beginning, notifier.engine)
-        (self.target, self.notifier, self.context) = (target, notifier, context)
+        let feed = try await engine.listChanges(
+            ListChanges(after: nil, maxChanges: target.canCatchUp ? 0 : 1, read: .linearizable))
+        let saved = try await SavedProgress(of: target.workerName, history: feed.history, start: feed.beginning, engine)
+        (self.target, self.engine, self.context) = (target, engine, context)
         self.saved = saved
         history = feed.history
-        rules = Subscriptions(of: target.name, region: notifier.region)
         queue = Queue(from: saved.progress, limits: target.limits)
+        target.note(.began)
         signals.continuation.yield(.feed)
     }
 
@@ -65,7 +62,7 @@ struct Delivery<Engine: CoordinatedEngine> {
             if queue.isEmpty || !context.isActive { break }
         }
         if queue.isEmpty {
-            notifier.figures.change(target.name) { $0.waitingSince = nil }
+            target.note(.idle)
             noteRecovery()
             context.succeed()
         }
@@ -80,13 +77,14 @@ struct Delivery<Engine: CoordinatedEngine> {
         do throws(EngineError) {
             let page = try await engine.listChanges(ListChanges(after: position, history: history, read: .eventual))
             history = page.history
-            let events = try await rules.events(in: page, after: position, engine)
+            let events = try await target.events(in: page, after: position)
             queue.add(events, upTo: page.end)
             context.advance()
             if !page.changes.isEmpty { saveDelay = saveDelay ?? Self.idleSavePause }
             if page.isLast {
-                let (index, milliseconds) = (page.end.index, Self.waitMilliseconds)
-                Task { @concurrent in
+                let (index, milliseconds, pause) = (page.end.index, Self.waitMilliseconds, target.limits.readPause)
+                Task { @concurrent [clock = context.clock] in
+                    if pause > .zero { try? await clock.sleep(for: pause) }
                     await engine.awaitChange(after: index, milliseconds: milliseconds)
                     signal.yield(.feed)
                 }
@@ -106,10 +104,7 @@ struct Delivery<Engine: CoordinatedEngine> {
     }
 
     private mutating func noteGap(after position: CommitPosition) {
-        notifier.logger.error(
-            "Changes expired before they were delivered to a notification target",
-            metadata: ["target": "\(target.name)", "behind": "\(position.index)"])
-        notifier.figures.change(target.name) { $0.gapCount += 1 }
+        target.note(.gap(after: position))
         saveDelay = Self.savePause
     }
 
@@ -130,10 +125,7 @@ struct Delivery<Engine: CoordinatedEngine> {
         let oldest = try await oldestChange()
         if queue.expire(upTo: oldest.beginning) > 0 { noteGap(after: oldest.beginning) }
         queue.tick()
-        let waitingSince = queue.oldestTimestamp
-        notifier.figures.change(target.name) {
-            ($0.waitingSince, $0.keptSince) = (waitingSince, oldest.changes.first?.record.timestamp)
-        }
+        target.note(.waiting(since: queue.oldestTimestamp, keptSince: oldest.changes.first?.record.timestamp))
         noteRecovery()
     }
 
@@ -146,7 +138,7 @@ struct Delivery<Engine: CoordinatedEngine> {
         let task = Task { @concurrent () -> Result<Duration, DeliveryProblem> in
             defer { signal.yield(.answer(number)) }
             let start = clock.now
-            do throws(DeliveryProblem) { try await target.take(EventMessage(records).bytes) } catch { return .failure(error) }
+            do throws(DeliveryProblem) { try await target.take(records) } catch { return .failure(error) }
             return .success(start.duration(to: clock.now))
         }
         inFlight[number] = (message, task)
@@ -161,27 +153,20 @@ struct Delivery<Engine: CoordinatedEngine> {
             let count = sent.message.events.count
             context.advance(by: count)
             context.succeed()
-            notifier.figures.change(target.name) { $0.deliveredCount += UInt64(count) }
+            target.note(.delivered(count: count))
         case .failure(let problem):
             queue.fail(sent.message)
             saveDelay = Self.savePause
-            notifier.figures.change(target.name) { $0.failureCount += 1 }
             context.fail("\(problem)")
-            guard !hasWarned else { return }
+            target.note(.failed(problem, at: sent.message.position, isFirst: !hasWarned))
             hasWarned = true
-            let position = sent.message.position
-            notifier.logger.warning(
-                "A notification target is not accepting events; delivery will be retried",
-                metadata: [
-                    "target": "\(target.name)", "reason": "\(problem)", "change": "\(position.index)-\(position.offset)",
-                ])
         }
     }
 
     private mutating func noteRecovery() {
         guard hasWarned, !queue.hasFailures else { return }
         hasWarned = false
-        notifier.logger.notice("A notification target is accepting events again", metadata: ["target": "\(target.name)"])
+        target.note(.recovered)
     }
 
     // MARK: The position
@@ -202,6 +187,7 @@ struct Delivery<Engine: CoordinatedEngine> {
 
     /// Waits for the answers and saves the position when the node stops, so that the next leader repeats little.
     mutating func leave() async {
+        if target.canCatchUp { for sent in inFlight.values { sent.task.cancel() } }
         for number in Array(inFlight.keys) { await finish(number) }
         if saveDelay == Self.savePause { await save() }
     }

@@ -1,5 +1,5 @@
+import FeedDelivery
 import MetadataState
-import Notifications
 import Testing
 
 @Suite("The queue of a target keeps each key's order, and lets no key hold back another")

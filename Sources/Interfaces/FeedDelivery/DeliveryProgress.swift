@@ -22,7 +22,7 @@ struct SavedProgress {
     /// Also removes the cursors of other histories. - Parameter start: for a target that has no cursor.
     init(of target: String, history: UInt64, start: CommitPosition, _ engine: some CoordinatedEngine) async throws(EngineError)
     {
-        prefix = "notifications/\(target)/"
+        prefix = "\(target)/"
         progress = DeliveryProgress(position: start)
         let own = name(history)
         for (found, position) in try await engine.cursors(read: .eventual) where found.hasPrefix(prefix) {

@@ -1,0 +1,195 @@
+package import Encryption
+package import Engines
+import FeedDelivery
+package import Logging
+import MetadataState
+import Migration
+package import S3Requests
+import Synchronization
+
+/// Keeps a copy of a bucket in another S3 server, as long as this node is the leader.
+///
+/// The change feed says which keys to look at. A comparison of the listings runs beside it, for what the feed does not have. Both
+/// bring a key up to its present state, so either may repeat what was done before.
+package final class Mirror: Sendable {
+    /// A leader that was stopped for longer may have been replaced without knowing it yet.
+    private static let trustedPauseMax = Duration.milliseconds(500)
+
+    package let settings: MirrorSettings
+    let engine: any CoordinatedEngine
+    let keys: any KeyService
+    let logger: Logger
+    let state = Mutex(MirrorState())
+    private let connect: @Sendable () async throws -> S3Client
+    private let turns = KeyTurns()
+    /// Made for the first request, so that an unusable file does not keep the node from starting.
+    private let client = Remembered<S3Client>(for: .seconds(1 << 40))
+    private let knownTarget = Remembered<MirrorTarget>(for: .seconds(10))
+    private let isItself = Remembered<Bool>(for: .seconds(600))
+    private let encryption = Remembered<Result<[String: String], MigrationError>>(for: .seconds(600))
+
+    package init(
+        _ settings: MirrorSettings, engine: any CoordinatedEngine, keys: any KeyService, logger: Logger,
+        connect: @escaping @Sendable () async throws -> S3Client
+    ) {
+        (self.settings, self.engine, self.keys, self.connect) = (settings, engine, keys, connect)
+        self.logger = logger
+    }
+
+    package var status: MirrorStatus { state.withLock { $0.status } }
+
+    package var workers: [Worker] { [FeedFollower(mirror: self).worker(unit: "changes", on: engine), passWorker] }
+
+    var now: UInt64 { engine.time.now }
+
+    /// - Throws: if the target cannot be reached, or must not be written to.
+    func target() async throws -> MirrorTarget {
+        try await knownTarget.value { [self] in
+            let target = try await MirrorTarget(client.value(connect), settings, encryption: encryption)
+            if settings.mirroredBuckets.contains(target.bucket), try await bucket(named: target.bucket) != nil,
+                try await isItself.value({ [engine] in try await target.isIn(engine) })
+            {
+                let which = target.bucket == settings.bucket ? "the bucket itself" : "a bucket that is mirrored too"
+                throw MigrationError("\(settings.url) leads to this cluster, and '\(target.bucket)' is \(which)")
+            }
+            return target
+        }
+    }
+
+    func bucket(named name: String) async throws(EngineError) -> BucketInfo? {
+        if let info = engine.bucketAtHand(name) { return info }
+        do { return try await engine.getBucket(BucketReference(name: name, requiredOwner: nil), read: .eventual) } catch {
+            if error.code == .noSuchBucket { return nil }
+            throw error
+        }
+    }
+
+    /// Nil: the mirrored bucket does not exist.
+    func sides(of key: ObjectKey) async throws -> MirroredKey? {
+        guard let bucket = try await bucket(named: settings.bucket) else { return nil }
+        let target = try await target()
+        return MirroredKey(
+            mirror: self, target: target, key: key, copiesVersions: target.hasVersions && bucket.versioning != .unversioned)
+    }
+
+    /// Brings the key's copy up to date.
+    /// - Parameter index: of the change that calls for it; nil: none does.
+    /// - Returns: whether the target lacked something.
+    @discardableResult
+    func update(_ key: ObjectKey, for cause: KeyCause, index: UInt64?, progress: @escaping @Sendable () -> Void = {})
+        async throws -> Bool
+    {
+        let copiedIndex = await turns.begin(key)
+        do {
+            // An earlier turn has seen this change already.
+            if case .created = cause, let index, let copiedIndex, index <= copiedIndex {
+                await turns.end(key, copiedIndex: copiedIndex)
+                return false
+            }
+            let seenIndex = try await engine.index(of: .eventual)
+            let hasLacked = try await write(key, for: cause, progress: progress)
+            await turns.end(key, copiedIndex: seenIndex)
+            return hasLacked
+        } catch {
+            await turns.end(key, copiedIndex: nil)
+            throw error
+        }
+    }
+
+    private func write(_ key: ObjectKey, for cause: KeyCause, progress: @escaping @Sendable () -> Void) async throws -> Bool {
+        guard let sides = try await sides(of: key) else { return false }
+        let start = ContinuousClock.now
+        let plan = try await sides.plan(for: cause)
+        do {
+            let obstacle = try await sides.perform(plan, progress: progress) { [engine] in engine.isInCharge }
+            state.withLock { $0.settle(key, obstacle: obstacle, now: now) }
+        } catch {
+            if (error as? MigrationError)?.kind == .unreachable { state.withLock { $0.doubt(now: now) } }
+            await repairIfReplaced(sides, since: start)
+            throw error
+        }
+        if !plan.steps.isEmpty { await repairIfReplaced(sides, since: start) }
+        return !plan.steps.isEmpty
+    }
+
+    /// A write of a former leader may have arrived after its successor's write of a later change, which it has to put back.
+    private func repairIfReplaced(_ sides: MirroredKey, since start: ContinuousClock.Instant) async {
+        guard start.duration(to: .now) > Self.trustedPauseMax || !engine.isInCharge else { return }
+        // Its own write can be late in the same way, so it looks again.
+        for _ in 0..<5 where !Task.isCancelled {
+            guard (try? await engine.awaitRead(.linearizable)) != nil else { continue }
+            if engine.isInCharge { return }
+            // The successor may still be on its way to the key, and then needs no help.
+            try? await Task.sleep(for: .seconds(2))
+            guard (try? await engine.awaitRead(.linearizable)) != nil,
+                let plan = try? await sides.plan(for: .comparison(isSettled: false))
+            else { continue }
+            if plan.steps.isEmpty || engine.isInCharge { return }
+            _ = try? await sides.perform(plan, progress: {}, mayGoOn: { true })
+        }
+    }
+}
+
+/// The mirror's way through the change feed.
+private struct FeedFollower: FeedConsumer {
+    struct Event: Sendable {
+        let key: ObjectKey
+        let cause: KeyCause
+        let index: UInt64
+    }
+
+    let mirror: Mirror
+
+    var workerName: String { "mirrors/\(mirror.settings.name)" }
+    var canCatchUp: Bool { true }
+    var limits: DeliveryLimits {
+        DeliveryLimits(
+            batchSize: 1, concurrency: mirror.settings.concurrency, timeout: .seconds(60), readPause: .milliseconds(20))
+    }
+
+    func events(in page: ListChangesPage, after start: CommitPosition) -> [DeliveryQueue<Event>.Item] {
+        let settings = mirror.settings
+        let changes = page.changes.filter {
+            $0.record.bucket == settings.bucket && !$0.record.key.isEmpty && $0.record.key.starts(with: settings.prefix.utf8)
+        }
+        if let revision = changes.lazy.map(\.record.revision).max() { mirror.state.withLock { $0.read(revision: revision) } }
+        return changes.compactMap { change in
+            let cause: KeyCause
+            switch change.record.kind {
+            case .objectCreated: cause = .created
+            case .objectDeleted, .deleteMarkerCreated: cause = .deleted
+            case .tagsChanged, .metadataChanged: cause = .amended(change.record.versionID)
+            case .accessControlListChanged, .bucketCreated, .bucketDeleted, .bucketChanged: return nil
+            }
+            let event = Event(key: ObjectKey(validated: change.record.key), cause: cause, index: change.position.index)
+            return DeliveryQueue.Item(event, for: change)
+        }
+    }
+
+    func take(_ events: [Event]) async throws(DeliveryProblem) {
+        for event in events {
+            do { try await mirror.update(event.key, for: event.cause, index: event.index) } catch {
+                throw DeliveryProblem(Mirror.text(of: error))
+            }
+        }
+    }
+
+    func note(_ news: DeliveryNews) {
+        let (logger, name) = (mirror.logger, mirror.settings.name)
+        mirror.state.withLock { $0.note(news, now: mirror.now) }
+        switch news {
+        case .failed(_, _, isFirst: true): logger.warning("A mirror is failing; it will retry", metadata: ["mirror": "\(name)"])
+        case .recovered: logger.notice("A mirror is copying again", metadata: ["mirror": "\(name)"])
+        case .began, .ended, .delivered, .failed, .gap, .waiting, .idle: break
+        }
+    }
+}
+
+extension Mirror {
+    static func text(of error: any Error) -> String {
+        switch error as? KeyError {
+        case .unknownKey(let reason)?, .notConfigured(let reason)?, .unavailable(let reason)?: reason
+        case nil: "\(error)"
+        }
+    }
+}

@@ -1,0 +1,122 @@
+import Engines
+import MetadataState
+import Migration
+import NIOHTTP1
+import S3Requests
+import TextFormats
+
+/// The bucket that a mirror writes to, and what its server can do.
+struct MirrorTarget: CopyDestination {
+    let client: S3Client
+    let bucket: String
+    let isOurs: Bool
+    let hasVersions: Bool
+    let hasTags: Bool
+    let isMinIO: Bool
+    private let settings: MirrorSettings
+    /// The headers that make it encrypt an object, or why it cannot.
+    private let encryption: Remembered<Result<[String: String], MigrationError>>
+
+    var ownsUploads: Bool { true }
+
+    /// - Throws: if the bucket cannot be listed.
+    init(_ client: S3Client, _ settings: MirrorSettings, encryption: Remembered<Result<[String: String], MigrationError>>)
+        async throws
+    {
+        (bucket, self.settings, self.encryption) = (settings.toBucket, settings, encryption)
+        let listing = ["list-type": "2", "max-keys": "1", "prefix": settings.prefix]
+        let headers = try await client.send(.init(bucket: bucket, query: listing)).headers
+        (isOurs, isMinIO) = (headers.areOurs, headers.areOfMinIO)
+        var client = client
+        client.listsInOrder = isOurs
+        self.client = client
+        hasVersions = try await client.setting("versioning", of: bucket).map(XMLReader.read)?.value("Status") == "Enabled"
+        do {
+            try await client.send(.init(bucket: bucket, key: Self.unusedKey(settings), query: ["tagging": ""]))
+            hasTags = true
+        } catch let error as MigrationError where !error.isTransient {
+            hasTags = error.status != 501 && error.code != "NotImplemented"
+        }
+    }
+
+    private static func unusedKey(_ settings: MirrorSettings) -> ObjectKey {
+        let prefix = String(settings.prefix.unicodeScalars.prefix(240))
+        return ObjectKey(validated: Array("\(prefix).rustfs-mirror-\(String(UInt64.random(in: 0...(.max)), radix: 36))".utf8))
+    }
+
+    /// Begins an upload and aborts it after `body`, which leaves nothing behind at any server.
+    private func withUpload<Value>(
+        headers: [String: String] = [:], _ body: (_ key: ObjectKey, _ id: String) async throws -> Value
+    ) async throws -> Value {
+        let key = Self.unusedKey(settings)
+        let request = S3Client.Request(method: .POST, bucket: bucket, key: key, query: ["uploads": ""], headers: headers)
+        guard let id = try await client.document("InitiateMultipartUploadResult", request).value("UploadId") else {
+            throw MigrationError("the upload has no id")
+        }
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(key, id)) } catch { result = .failure(error) }
+        await Task { await EndpointTarget(self, key: key, newest: nil).abort(id) }.value
+        return try result.get()
+    }
+
+    /// Whether the bucket is the one of its name in this cluster. No address tells that, since a proxy may be in between.
+    func isIn(_ engine: any CoordinatedEngine) async throws -> Bool {
+        let local = BucketReference(name: bucket, requiredOwner: nil)
+        return try await withUpload { key, _ in
+            try await !engine.listMultipartUploads(ListMultipartUploads(bucket: local, prefix: key.bytes)).uploads.isEmpty
+        }
+    }
+
+    /// Some servers ignore the request to encrypt, so only an answer that confirms it counts.
+    func encryptionHeaders() async throws -> Result<[String: String], MigrationError> {
+        guard settings.isSecure else { return .failure(MigrationError("it is encrypted, and the mirror's url is not https")) }
+        return try await encryption.value {
+            let document = (try? await client.setting("encryption", of: bucket)).flatMap { try? XMLReader.read($0) }
+            let rule = document?.child("Rule")?.child("ApplyServerSideEncryptionByDefault")
+            var headers = [Self.encryptionHeader: rule?.value("SSEAlgorithm") ?? "AES256"]
+            headers["x-amz-server-side-encryption-aws-kms-key-id"] = rule?.value("KMSMasterKeyID").flatMap {
+                $0.isEmpty ? nil : $0
+            }
+            do {
+                let isConfirmed = try await withUpload(headers: headers) { key, id in
+                    let query = ["uploadId": id, "partNumber": "1"]
+                    return try await client.send(.init(method: .PUT, bucket: bucket, key: key, query: query, body: [0]))
+                        .headers.contains(name: Self.encryptionHeader)
+                }
+                return isConfirmed
+                    ? .success(headers) : .failure(MigrationError("it is encrypted, and the target does not encrypt"))
+            } catch let error as MigrationError where error.isAboutObject {
+                return .failure(MigrationError("it is encrypted, and the target cannot encrypt: \(error)"))
+            }
+        }
+    }
+
+    private static let encryptionHeader = "x-amz-server-side-encryption"
+
+    /// Why no version of the key can be copied.
+    func obstacle(to key: ObjectKey) -> String? {
+        let isAlias = key.bytes.first == UInt8(ascii: "/") || key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
+        return isMinIO && isAlias ? "MinIO would store it under another key" : nil
+    }
+
+    func headers(for object: SourceObject) async throws -> [String: String] {
+        var headers = object.headers
+        if !hasTags { headers["x-amz-tagging"] = nil }
+        if object.head.encryption != nil { headers.merge(try await encryptionHeaders().get()) { $1 } }
+        return headers
+    }
+
+    func locks(_ object: SourceObject) -> Bool { false }
+    /// The bucket may encrypt or lock by default.
+    func needsMD5(_ object: SourceObject) -> Bool { !isOurs }
+    func finish(_ object: SourceObject, key: ObjectKey, answer: HTTPHeaders) {}
+}
+
+extension MigrationError {
+    /// The target refuses this one object as it is, so that another attempt is pointless. Missing rights, keys or room are not meant.
+    var isAboutObject: Bool {
+        if isTransient || ["Quota", "Token", "Authorization", "Digest"].contains(where: code.contains) { return false }
+        return [400, 413, 414, 431, 501].contains(status)
+            || ["XMinioObjectExistsAsDirectory", "XMinioParentIsObject"].contains(code)
+    }
+}

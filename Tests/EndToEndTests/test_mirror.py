@@ -1,0 +1,285 @@
+"""Mirrors into a second server of ours, behind a proxy that fails on command."""
+
+import contextlib
+import json
+import os
+import signal
+
+import pytest
+from support import backups
+from support.admin import rustfs_admin
+from support.certificates import Certificate
+from support.clients import make_client
+from support.cluster import wait_until
+from support.keyring import encryption_section
+from support.server import Server, freeze, write_configuration
+from support.store_proxy import Handler, StoreProxy
+
+
+class Disguise(Handler):
+    """Makes our server pass for another maker's, to which a mirror sends no conditions."""
+
+    def answer(self, status, headers, body, is_cut=False):
+        kept = [(name, value) for name, value in headers if name.lower() != "server" and "rustfs" not in name.lower()]
+        super().answer(status, kept, body, is_cut)
+
+
+@pytest.fixture(scope="module")
+def other(workspace):
+    server = Server(workspace / "other", write_configuration(workspace / "other.yaml")).start()
+    yield server
+    server.kill()
+
+
+class Copy:
+    """A new bucket at the other server."""
+
+    def __init__(self, server, name, tls=None, is_foreign=True):
+        self.s3, self.name = make_client(server), name
+        self.s3.create_bucket(Bucket=name)
+        self.proxy = StoreProxy(server.address, tls)
+        if is_foreign:
+            self.proxy.RequestHandlerClass = Disguise
+
+    def section(self, **more):
+        mirror = {"name": "away", "bucket": "files", "url": self.proxy.url, "to_bucket": self.name}
+        return f"mirrors: {json.dumps([{**mirror, 'access_key': 'rustfsadmin', 'secret_key': 'rustfsadmin', **more}])}\n"
+
+    def objects(self):
+        return contents(self.s3, self.name)
+
+    def wait_for(self, wanted):
+        wait_until(lambda: self.objects() == wanted, 60, lambda: {key: body[:20] for key, body in self.objects().items()})
+
+
+@pytest.fixture
+def make_copy(other):
+    with contextlib.ExitStack() as made:
+
+        def make(**options):
+            copy = Copy(other, f"copy-{os.urandom(4).hex()}", **options)
+            made.callback(copy.proxy.close)
+            return copy
+
+        yield make
+
+
+def contents(s3, bucket):
+    found = {}
+    for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", []):
+        with contextlib.suppress(s3.exceptions.NoSuchKey):
+            found[entry["Key"]] = s3.get_object(Bucket=bucket, Key=entry["Key"])["Body"].read()
+    return found
+
+
+def history(s3, bucket, key):
+    """The bodies of a key's versions, oldest first, and whether the key is deleted."""
+    listed = s3.list_object_versions(Bucket=bucket, Prefix=key)
+    versions = [entry["VersionId"] for entry in reversed(listed.get("Versions", []))]
+    bodies = [s3.get_object(Bucket=bucket, Key=key, VersionId=version)["Body"].read() for version in versions]
+    return bodies, any(marker["IsLatest"] for marker in listed.get("DeleteMarkers", []))
+
+
+def start(own_cluster, extra="", count=1, **options):
+    cluster = own_cluster(count, extra=extra, **options).start()
+    s3 = make_client(cluster.nodes[0])
+    s3.create_bucket(Bucket="files")
+    return cluster, s3
+
+
+def restart(cluster, extra):
+    cluster.extra = extra
+    for node in cluster.nodes:
+        node.stop()
+        cluster.write_configuration(node)
+    cluster.start()
+
+
+def put(s3, objects, **options):
+    for key, body in objects.items():
+        s3.put_object(Bucket="files", Key=key, Body=body, **options)
+    return objects
+
+
+def status(cluster):
+    run = rustfs_admin("mirror", "status", "away", "--json", node=cluster.wait_for_leader())
+    assert run.code == 0, run
+    return run.document["mirrors"][0]
+
+
+def settle(cluster):
+    """Waits until the mirror has nothing left to do, and returns its status."""
+    def settled():
+        found = status(cluster)
+        return found["state"] == "following" and not found["lag_seconds"] and found
+
+    return wait_until(settled, 60, lambda: status(cluster))
+
+
+def enable_versions(s3, bucket):
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+
+
+def test_a_mirror_copies_what_exists_and_what_follows_and_deletes_nothing(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster)
+    wanted = put(s3, {"in/empty": b"", "in/large": os.urandom(300_000), "in/a b+%ü": b"odd"})
+    wanted |= put(s3, {"in/told": b"x"}, ContentType="text/plain", Metadata={"colour": "red"}, Tagging="a=1")
+    put(s3, {"out": b"not in the prefix"})
+    restart(cluster, copy.section(prefix="in/"))
+    copy.wait_for(wanted)
+    head = copy.s3.head_object(Bucket=copy.name, Key="in/told")
+    assert (head["ContentType"], head["Metadata"]) == ("text/plain", {"colour": "red"})
+
+    s3.delete_object(Bucket="files", Key="in/large")
+    tags = [{"Key": "b", "Value": "2 + 2"}]
+    s3.put_object_tagging(Bucket="files", Key="in/told", Tagging={"TagSet": tags})
+    wanted |= put(s3, {"in/empty": b"replaced"})
+    wait_until(lambda: copy.s3.get_object_tagging(Bucket=copy.name, Key="in/told")["TagSet"] == tags, 60, "the new tags")
+    copy.wait_for(wanted)
+    settle(cluster)
+
+    # A new leader repairs the target, and sends nothing else again.
+    copy.s3.delete_object(Bucket=copy.name, Key="in/a b+%ü")
+    copy.proxy.requests.clear()
+    restart(cluster, cluster.extra)
+    copy.wait_for(wanted)
+    settle(cluster)
+    assert copy.proxy.count("PUT") == 1 and copy.proxy.count("DELETE") == 0
+
+
+@pytest.mark.parametrize("is_foreign", [True, pytest.param(False, marks=pytest.mark.long)])
+def test_versions_arrive_once_and_in_order_through_an_outage_and_a_leaders_death(own_cluster, make_copy, is_foreign):
+    copy = make_copy(is_foreign=is_foreign)
+    enable_versions(copy.s3, copy.name)
+    cluster, s3 = start(own_cluster, copy.section(copy_deletions=True), count=3)
+    enable_versions(s3, "files")
+    leader = cluster.wait_for_leader()
+    s3 = make_client(next(node for node in cluster.nodes if node is not leader), retries={"max_attempts": 5})
+
+    def write(*bodies):
+        for body in bodies:
+            for key in ("k1", "k2"):
+                s3.put_object(Bucket="files", Key=key, Body=body) if body else s3.delete_object(Bucket="files", Key=key)
+
+    # The target stores a version, but the mirror does not hear of it.
+    with copy.proxy.fault("lost", method="PUT", times=1) as lost:
+        write(b"a", b"b", b"a")
+        lost.wait()
+    copy.wait_for({"k1": b"a", "k2": b"a"})
+    with copy.proxy.fault("down") as down:
+        write(None, b"c", b"c")
+        down.wait()
+        leader.kill()
+        cluster.wait_until_ready(nodes=[node for node in cluster.nodes if node.process])
+        wait_until(lambda: status(cluster)["state"] == "failing" and status(cluster)["lag_seconds"], 60, lambda: status(cluster))
+        s3.delete_object(Bucket="files", Key="k2")
+    copy.wait_for({"k1": b"c"})
+    settle(cluster)
+    bodies = [b"a", b"b", b"a", b"c", b"c"]
+    assert [history(copy.s3, copy.name, key) for key in ("k1", "k2")] == [(bodies, False), (bodies, True)]
+
+
+def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster, copy.section(), count=3)
+    settle(cluster)
+    leader = cluster.wait_for_leader()
+    others = [node for node in cluster.nodes if node is not leader]
+    with copy.proxy.fault("slow", method="PUT", content=b"old", times=1) as slow:
+        put(s3, {"k": b"old"})
+        slow.wait()
+        freeze(leader.process)
+        wait_until(lambda: any((node.status() or {}).get("role") == "leader" for node in others), 60, "another leader")
+        copy.wait_for(put(make_client(others[0], retries={"max_attempts": 5}), {"k": b"new"}))
+    copy.wait_for({"k": b"old"})
+    leader.process.send_signal(signal.SIGCONT)
+    copy.wait_for({"k": b"new"})
+
+
+def test_a_restore_or_a_new_cluster_deletes_nothing_at_the_target(own_cluster, make_copy, tmp_path):
+    copy = make_copy()
+    section = copy.section(copy_deletions=True)
+    cluster, s3 = start(own_cluster, section)
+    put(s3, {"kept": b"1", "changed": b"old", "deleted": b"back"}, Metadata={"era": "old"})
+    backups.create(cluster.nodes[0], tmp_path / "night.snap")
+    put(s3, {"kept": b"1", "changed": b"new", "later": b"only at the target"}, Metadata={"era": "new"})
+    s3.delete_object(Bucket="files", Key="deleted")
+    copy.wait_for({"kept": b"1", "changed": b"new", "later": b"only at the target"})
+    settle(cluster)
+
+    run = rustfs_admin("metadata", "snapshot", "restore", "--from", tmp_path / "night.snap", "--yes", node=cluster.nodes[0])
+    assert run.code == 0, run
+    restored = {"kept": b"1", "changed": b"old", "deleted": b"back", "later": b"only at the target"}
+    copy.wait_for(restored)
+    settle(cluster)
+    assert copy.s3.head_object(Bucket=copy.name, Key="kept")["Metadata"] == {"era": "old"}
+
+    cluster.close()
+    cluster, s3 = start(own_cluster, section)
+    copy.wait_for(restored | put(s3, {"first": b"of the new cluster"}))
+    settle(cluster)
+    assert set(copy.objects()) == {*restored, "first"}
+
+
+def test_a_mirror_that_has_fallen_behind_the_feed_catches_up(own_cluster, make_copy):
+    copy = make_copy()
+    cluster = own_cluster(1, extra=copy.section())
+    configuration = cluster.nodes[0].configuration_path
+    configuration.write_text(configuration.read_text().replace("metadata:\n", "metadata:\n  change_feed: {max_bytes: 1048576}\n"))
+    node = cluster.start().nodes[0]
+    s3 = make_client(node)
+    for bucket in ("files", "noise"):
+        s3.create_bucket(Bucket=bucket)
+    wanted = put(s3, {"told": b"same", "quiet": b"same"}, Metadata={"era": "old"})
+    copy.wait_for(wanted)
+    settle(cluster)
+
+    def is_trimmed():
+        client = node.client()
+        for number in range(200):
+            client.request("PUT", f"/noise/{number:01000}")
+        return node.admin(f"/metadata/changes?after={position}&bucket=files")[0] == 410
+
+    with copy.proxy.fault("down"):
+        position = json.loads(node.admin("/metadata/changes")[1])["position"]
+        wanted |= put(s3, {"told": b"same", "new": b"new"}, Metadata={"era": "new"})
+        wait_until(is_trimmed, 120, "the feed drops the changes")
+    copy.wait_for(wanted)
+    wait_until(lambda: copy.s3.head_object(Bucket=copy.name, Key="told")["Metadata"] == {"era": "new"}, 60, "the new metadata")
+
+
+def test_encrypted_objects_need_tls_and_are_encrypted_again(own_cluster, make_copy, tmp_path):
+    authority = Certificate(tmp_path, "authority")
+    certificate = authority.issue()
+    plain, secure = make_copy(), make_copy(tls=(certificate.file, certificate.key_file))
+    keys = encryption_section(tmp_path / "keyring")
+    cluster, s3 = start(own_cluster, keys + plain.section())
+    secrets = put(s3, {"s3": os.urandom(200_000)}, ServerSideEncryption="AES256")
+    secrets |= put(s3, {"kms": b"named"}, ServerSideEncryption="aws:kms", SSEKMSKeyId="first")
+    put(s3, {"customer": b"theirs"}, SSECustomerAlgorithm="AES256", SSECustomerKey=b"k" * 32)
+    public = put(s3, {"open": b"open"})
+    plain.wait_for(public)
+    assert sorted(each["key"] for each in settle(cluster)["skipped"]) == ["customer", "kms", "s3"]
+    assert plain.objects() == public
+
+    restart(cluster, keys + secure.section(ca_file=str(authority.file)))
+    secure.wait_for(secrets | public)
+    assert [secure.s3.head_object(Bucket=secure.name, Key=key)["ServerSideEncryption"] for key in secrets] == ["AES256"] * 2
+    assert [each["key"] for each in settle(cluster)["skipped"]] == ["customer"]
+    assert not secure.s3.list_multipart_uploads(Bucket=secure.name).get("Uploads")
+
+
+def test_a_mirror_refuses_its_own_bucket_under_any_address(own_cluster):
+    cluster = own_cluster(1)
+    node = cluster.nodes[0]
+    with contextlib.closing(StoreProxy(("127.0.0.1", node.s3_port))) as proxy:
+        proxy.RequestHandlerClass = Disguise
+        keys = {"access_key": "rustfsadmin", "secret_key": "rustfsadmin"}
+        cluster.extra = f"mirrors: {json.dumps([{'name': 'away', 'bucket': 'files', 'url': proxy.url, 'to_bucket': 'files', **keys}])}\n"
+        cluster.write_configuration(node)
+        s3 = make_client(cluster.start().nodes[0])
+        s3.create_bucket(Bucket="files")
+        put(s3, {"k": b"once"})
+        wait_until(lambda: "the bucket itself" in json.dumps(status(cluster)), 60, lambda: status(cluster))
+        assert proxy.count("PUT") == 0 and not s3.list_multipart_uploads(Bucket="files").get("Uploads")
