@@ -406,7 +406,9 @@ let package = Package(
                 "Telemetry",
                 "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
             ]),
-        tests("Tests/S3RequestsTests", ["Addresses", "Engines", "S3Requests", "ServerTestKit", "NIOCore", "NIOHTTP1"]),
+        tests(
+            "Tests/S3RequestsTests",
+            ["Addresses", "Engines", "MetadataState", "S3Requests", "ServerTestKit", "NIOCore", "NIOHTTP1"]),
         tests("Tests/SavedFilesTests", ["SavedFiles", "NIOSSL"]),
         tests("Tests/ServerSettingsTests", ["Addresses", "ServerSettings"]),
         tests(

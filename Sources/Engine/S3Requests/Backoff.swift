@@ -12,6 +12,16 @@ package struct Backoff: Sendable {
         return backoff
     }
 
+    /// All of an upload is at stake, and one attempt to complete it can take many minutes.
+    package static var completion: Backoff {
+        var backoff = Backoff(afterFault: .seconds(600), whileThrottled: .seconds(600), countsAttempts: false)
+        backoff.attemptTimeLeft = .seconds(3 * 3600)
+        return backoff
+    }
+
+    /// For a request within an attempt that is repeated as a whole.
+    static let never = Backoff(afterFault: .zero, whileThrottled: .zero, countsAttempts: false)
+
     /// A segment that fails after a long transfer is sent again, but a request that has timed out is not.
     package static func outsideStore(timeout: Duration) -> Backoff {
         var backoff = Backoff(afterFault: .seconds(2), whileThrottled: .seconds(5), countsAttempts: false)

@@ -14,7 +14,7 @@ package struct S3Client: Sendable {
     package final class Body: Sendable {
         private let client: S3Client
         private let exchange: WebClient.Exchange
-        private let pace = Mutex(Pace())
+        fileprivate let pace = Mutex(Pace())
 
         fileprivate init(_ exchange: WebClient.Exchange, of client: S3Client) {
             self.client = client
@@ -27,7 +27,9 @@ package struct S3Client: Sendable {
             let start = ContinuousClock.now
             guard let bytes = try await client.reaching(exchange, { try await exchange.read() }) else { return nil }
             guard pace.withLock({ $0.admits(bytes.readableBytes, after: start.duration(to: .now)) }) else {
-                throw client.unreachable("it sent less than 64 KiB in a minute", isTimeout: true)
+                let period = pace.withLock { $0.period.components.seconds / 60 }
+                let time = period == 1 ? "a minute" : "\(period) minutes"
+                throw client.unreachable("it sent less than 64 KiB in \(time)", isTimeout: true)
             }
             return bytes
         }
@@ -132,19 +134,31 @@ package struct S3Client: Sendable {
     package func document(_ root: String, or aliases: [String] = [], _ request: Request) async throws -> XMLElement {
         try await repeating(request) {
             let (headers, body) = try await openOnce(request, content: nil)
-            let bytes = try await collect(body)
-            // Off the event loop of a server's request.
-            let document = await Task.detached(operation: { try? XMLReader.read(bytes) }).value
-            if let document, document.name == root || aliases.contains(document.name) {
-                if root == "ListBucketResult" || root == "ListVersionsResult" { try Self.requireWhole(listing: document) }
-                return document
-            }
-            // AWS sends the status of a slow request, such as a bulk deletion, before it knows the outcome.
-            if document?.name == "Error" { throw S3Failure(server: "\(web.url)", status: 200, headers: headers, body: bytes) }
-            // An answer without a length may have been cut off.
-            let isCut = document == nil && Array(bytes.prefix(256)).text.contains("<\(root)")
-            throw S3Failure("the response is not a valid \(root)", kind: isCut ? .unreachable : .unusable)
+            return try await document(root, or: aliases, in: collect(body), headers)
         }
+    }
+
+    /// One attempt at a request whose answer may drip, because the server sends white space until it knows the outcome.
+    func slowDocument(_ root: String, _ request: Request, timeMax: Duration) async throws -> (HTTPHeaders, XMLElement) {
+        let (headers, body) = try await openOnce(request, content: nil)
+        body.pace.withLock { $0 = Pace(period: timeMax) }
+        return (headers, try await document(root, or: [], in: collect(body), headers))
+    }
+
+    private func document(_ root: String, or aliases: [String], in bytes: [UInt8], _ headers: HTTPHeaders) async throws
+        -> XMLElement
+    {
+        // Off the event loop of a server's request.
+        let document = await Task.detached(operation: { XMLElement(answer: bytes) }).value
+        if let document, document.name == root || aliases.contains(document.name) {
+            if root == "ListBucketResult" || root == "ListVersionsResult" { try Self.requireWhole(listing: document) }
+            return document
+        }
+        // AWS sends the status of a slow request, such as a bulk deletion, before it knows the outcome.
+        if document?.name == "Error" { throw S3Failure(server: "\(web.url)", status: 200, headers: headers, body: bytes) }
+        // An answer without a length may have been cut off.
+        let isCut = document == nil && Array(bytes.prefix(256)).text.contains("<\(root)")
+        throw S3Failure("the response is not a valid \(root)", kind: isCut ? .unreachable : .unusable)
     }
 
     private static func requireWhole(listing: XMLElement) throws(S3Failure) {
@@ -166,7 +180,9 @@ package struct S3Client: Sendable {
                 throw S3Failure("the response is not the bucket's \(name) setting")
             }
             return document.isEmpty ? nil : document
-        } catch let error as S3Failure where [404, 405, 501].contains(error.status) && error.code != "NoSuchBucket" {
+        } catch let error as S3Failure
+            where error.isUnsupported || [404, 405].contains(error.status) && error.code != "NoSuchBucket"
+        {
             // The page of a proxy that has lost its server says nothing about the bucket.
             if error.isForeign || error.status == 404 && error.code.isEmpty { throw error }
             return nil

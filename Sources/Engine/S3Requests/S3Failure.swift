@@ -31,6 +31,8 @@ package struct S3Failure: Error, CustomStringConvertible {
     package private(set) var retryAfter: Duration?
     /// It was tried again for as long as is allowed, so callers further up do not begin anew.
     var isGivenUp = false
+    /// The completion of an upload has failed, but may have created the object, or may still do so.
+    package internal(set) var mayHaveTakenEffect = false
     /// The server was reached, and then was silent or too slow.
     var isTimeout = false
     /// The answer has a body that is not an error of S3, such as the page of a proxy.
@@ -40,7 +42,7 @@ package struct S3Failure: Error, CustomStringConvertible {
 
     /// Reads an error of S3 or IAM. The body may be anything, such as the page of a proxy.
     package init(server: String, status: UInt, headers: HTTPHeaders, body: [UInt8]) {
-        let root = try? XMLReader.read(body)
+        let root = XMLElement(answer: body)
         let error = root?.name == "Error" ? root : root?.child("Error")
         let code = String((error?.value("Code") ?? "").prefix(64))
         // Google gives the cause in `Details`.
@@ -73,8 +75,22 @@ package struct S3Failure: Error, CustomStringConvertible {
     /// R2 or Google protects this one object from being deleted or replaced.
     var isRetained: Bool { ["ObjectLockedByBucketPolicy", "RetentionPolicyNotMet", "ObjectUnderActiveHold"].contains(code) }
 
+    /// The server lacks the operation or one of its headers. Google and Alibaba send this code with the status 400.
+    package var isUnsupported: Bool { status == 501 || code == "NotImplemented" }
+
+    /// For a caller that knows that another attempt may succeed.
+    var asTransient: S3Failure { isTransient ? self : S3Failure(description, kind: .unreachable) }
+
     /// Another attempt may succeed.
     package var isTransient: Bool {
         kind == .unreachable || isThrottled || [408, 500, 502, 504].contains(status) || Self.transientCodes.contains(code)
+    }
+}
+
+extension XMLElement {
+    /// A slow server sends white space while it works, even before the XML declaration, where XML does not allow it.
+    init?(answer bytes: [UInt8]) {
+        guard let root = try? XMLReader.read(Array(bytes.drop { [0x09, 0x0A, 0x0D, 0x20].contains($0) })) else { return nil }
+        self = root
     }
 }

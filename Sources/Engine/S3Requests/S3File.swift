@@ -18,8 +18,6 @@ package struct S3File: Sendable {
 
     private static let markHeader = "x-amz-meta-rustfs-upload"
     private static let exists = S3Failure("it already exists, and is never replaced")
-    /// Some servers copy the parts before they answer.
-    private static let completionSeconds: Int64 = 900
 
     private let client: S3Client
     private let bucket: String
@@ -71,7 +69,10 @@ package struct S3File: Sendable {
         return try await retrying(with: .longTransfer) { () async throws -> String in
             do {
                 let headers = try await client.send(part, content: content()).headers
-                guard let tag = headers.first(name: "etag") else { throw S3Failure("the response to an upload has no ETag") }
+                guard let tag = headers.first(name: "etag") else {
+                    // Such as an error inside a 200.
+                    throw S3Failure("the response to an upload has no ETag", kind: .unreachable)
+                }
                 return tag
             } catch let failure as S3Failure where failure.isDamage {
                 throw S3Failure("the upload was damaged on its way: \(failure)", kind: .unreachable)
@@ -79,39 +80,18 @@ package struct S3File: Sendable {
         }
     }
 
+    /// - Returns: false if neither the server nor the keys could make sure that the name was still free.
     /// - Throws: `UnknownOutcome`. After any other error, the upload has created no object.
-    package func complete(_ upload: Upload, tags: [String]) async throws {
-        // Not every server honours If-None-Match.
-        try await requireAbsence(backoff: .longTransfer)
-        let parts = tags.enumerated().map { place, tag in
-            let text = tag.replacing("&", with: "&amp;").replacing("<", with: "&lt;")
-            return "<Part><PartNumber>\(place + 1)</PartNumber><ETag>\(text)</ETag></Part>"
-        }
-        var completion = request(.POST, ["uploadId": upload.id])
-        completion.body = Array("<CompleteMultipartUpload>\(parts.joined())</CompleteMultipartUpload>".utf8)
-        completion.headers = ["content-type": "application/xml", "if-none-match": "*"]
-        completion.seconds = Self.completionSeconds
-        var mayExist = false
-        func attempt() async throws {
-            do { _ = try await client.document("CompleteMultipartUploadResult", completion) } catch {
-                let status = (error as? S3Failure)?.status ?? 0
-                if status == 501, completion.headers.removeValue(forKey: "if-none-match") != nil {
-                    throw S3Failure("\(error)", kind: .unreachable)
-                }
-                if !(400..<500).contains(status) { mayExist = true }
-                // Even after a refusal, which a gateway gets if it repeats a completion that has succeeded.
-                let stored: HTTPHeaders? = try? await head()
-                if stored?.first(name: Self.markHeader) == upload.mark { return }
-                if status == 412, stored != nil { throw Self.exists }
-                // Keys that may only write cannot tell whose object it is, and after a 409 the first completion may still run.
-                if stored == nil, [404, 409, 412].contains(status) { mayExist = true }
-                throw error
-            }
-        }
-        do { try await retrying(with: .longTransfer) { try await attempt() } } catch {
-            guard mayExist else { throw error }
-            throw UnknownOutcome(description: explain(error))
-        }
+    package func complete(_ upload: Upload, tags: [String]) async throws -> Bool {
+        try Task.checkCancellation()
+        do {
+            return try await !client.completeUpload(
+                upload.id, bucket: bucket, key: key, tags: tags, condition: ["if-none-match": "*"], looksFirst: true,
+                mark: (Self.markHeader, upload.mark)
+            ).isUnchecked
+        } catch let failure as S3Failure where !failure.mayHaveTakenEffect {
+            throw failure.status == 412 ? Self.exists : failure
+        } catch { throw UnknownOutcome(description: explain(error)) }
     }
 
     /// Works in a cancelled task too.
@@ -124,15 +104,13 @@ package struct S3File: Sendable {
     }
 
     /// Keys that may only write cannot look. Wrong keys are refused by the next request, with a reason.
-    private func requireAbsence(backoff: Backoff = .patient) async throws {
+    private func requireAbsence() async throws {
         let headers: HTTPHeaders?
-        do { headers = try await head(backoff: backoff) } catch let failure as S3Failure where !failure.isTransient { return }
+        do { headers = try await head() } catch let failure as S3Failure where !failure.isTransient { return }
         if headers?.contains(name: "etag") == true { throw Self.exists }
     }
 
-    private func head(backoff: Backoff = .patient) async throws -> HTTPHeaders? {
-        var client = client
-        client.backoff = backoff
+    private func head() async throws -> HTTPHeaders? {
         do { return try await client.send(request(.HEAD)).headers } catch let failure as S3Failure where failure.status == 404 {
             return nil
         }

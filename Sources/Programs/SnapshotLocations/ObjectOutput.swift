@@ -1,4 +1,5 @@
 import S3Requests
+import TextFormats
 
 /// A multipart upload. One part is sent while the next is filled.
 struct ObjectOutput: SnapshotOutput {
@@ -11,6 +12,9 @@ struct ObjectOutput: SnapshotOutput {
     private var other: UploadPart?
     private var sending: Task<String, any Error>?
     private var tags: [String] = []
+    /// The server may still be joining the parts, or may do so when it is asked again.
+    private var keepsUpload = false
+    private(set) var warning: String?
 
     init(_ file: S3File, name: String, partByteCount: Int) async throws {
         (self.file, self.name, self.partByteCount) = (file, name, partByteCount)
@@ -38,10 +42,21 @@ struct ObjectOutput: SnapshotOutput {
     mutating func finish() async throws {
         if let part = filling.take(), part.byteCount > 0 { try await send(part) }
         try await awaitPart()
-        do { try await file.complete(upload, tags: tags) } catch { throw Self.failure(error, file, name) }
+        do {
+            if try await file.complete(upload, tags: tags) { return }
+            warning =
+                "the server does not take If-None-Match and the keys may not read \(name), so an earlier object of that name "
+                + "would have been replaced. Allow them s3:GetObject and s3:ListBucket."
+        } catch let error as S3File.UnknownOutcome {
+            keepsUpload = !Task.isCancelled
+            let rest = keepsUpload ? " If not, its parts may remain in the multipart upload \(upload.id.printable)." : ""
+            throw TransferError(
+                .mayBeStored, "It is unknown whether \(name) was stored: \(error). If it was, it is whole.\(rest)")
+        } catch { throw Self.failure(error, file, name) }
     }
 
     func abandon() async throws {
+        if keepsUpload { return }
         sending?.cancel()
         _ = await sending?.result
         do { try await file.abort(upload) } catch {
@@ -69,9 +84,6 @@ struct ObjectOutput: SnapshotOutput {
     }
 
     private static func failure(_ error: any Error, _ file: S3File, _ name: String) -> TransferError {
-        if error is S3File.UnknownOutcome {
-            return TransferError(.mayBeStored, "It is unknown whether \(name) was stored: \(error). If it was, it is whole.")
-        }
-        return TransferError(.unwritable, "\(name) cannot be written: \(file.explain(error))")
+        TransferError(.unwritable, "\(name) cannot be written: \(file.explain(error))")
     }
 }

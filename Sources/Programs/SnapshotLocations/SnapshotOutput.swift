@@ -6,12 +6,18 @@ import Glibc
 package protocol SnapshotOutput {
     /// Lets a node recognize an upload to its own cluster. Nil unless the output is an S3 object.
     var uploadMark: String? { get }
+    /// What the operator should know after `finish`.
+    var warning: String? { get }
     /// Before the first write.
     mutating func expect(_ byteCount: UInt64) throws
     mutating func write(_ bytes: [UInt8]) async throws
     mutating func finish() async throws
     /// Removes what was written, even in a cancelled task. - Throws: what remains.
     func abandon() async throws
+}
+
+extension SnapshotOutput {
+    package var warning: String? { nil }
 }
 
 extension SnapshotLocation {

@@ -33,6 +33,7 @@ struct SnapshotDownload {
         do {
             let file = try await receive(query, base)
             try await output.finish()
+            if let warning = output.warning { Console.warn("rustfs-admin: warning: \(warning)") }
             return file
         } catch {
             do { try await output.abandon() } catch { Console.warn("rustfs-admin: warning: \(error)") }

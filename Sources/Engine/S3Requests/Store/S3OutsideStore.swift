@@ -50,7 +50,9 @@ package struct S3OutsideStore: OutsideStore {
                     where failure.isDamage
                 {
                     throw S3Failure("the upload was damaged on its way: \(failure)", kind: .unreachable)
-                } catch let failure as S3Failure where checksum != .md5 && failure.status == 400 && !failure.isTransient {
+                } catch let failure as S3Failure
+                    where checksum != .md5 && (failure.status == 400 && !failure.isTransient || failure.isUnsupported)
+                {
                     // A bucket that has been given a default retention may insist on MD5.
                     sent = await Task.detached { UploadChecksum.md5.headers(for: bytes) }.value
                     answer = try await putOnce(key, bytes, headers: sent)
@@ -189,7 +191,7 @@ package struct S3OutsideStore: OutsideStore {
         let result: XMLElement
         do {
             result = try await retrying(with: client.backoff) { try await client.document("DeleteResult", request) }
-        } catch let failure as S3Failure where failure.code == "NotImplemented" || failure.isSlow {
+        } catch let failure as S3Failure where failure.isUnsupported || failure.isSlow {
             // Google has no bulk deletion. A batch that takes too long would do so in every round, and hold up all later ones.
             return nil
         }
