@@ -54,6 +54,10 @@ backup:
   options: []
   # An existing service account. Without one, the job has no token.
   serviceAccountName: ""
+  # With a role, the job exchanges that account's token for keys, so the secret needs none.
+  webIdentity:
+    roleArn: ""
+    audience: sts.amazonaws.com
   # Secrets to mount at /etc/rustfs-secrets/NAME, such as the target's CA.
   secretMounts: []
   # As in a pod's spec, such as a claim to write the backups to.

@@ -422,6 +422,18 @@ def test_the_values_for_pods_reach_all_three_kinds_and_the_api_server_accepts_th
             assert json.loads(text)["spec"]["ipFamilies"] == ["IPv4", "IPv6"]
 
 
+def test_the_backup_job_gets_a_token_for_its_role():
+    role = "arn:aws:iam::440926531668:role/backup"
+    pod = pod_specs(rendered(readers={"enabled": True}, backup={"enabled": True, "serviceAccountName": "backup", "webIdentity": {"roleArn": role}}))[2]
+    variables = {each["name"]: each.get("value") for each in pod["containers"][0]["env"]}
+    directory, _, name = variables["AWS_WEB_IDENTITY_TOKEN_FILE"].rpartition("/")
+    (mount,) = (each["name"] for each in pod["containers"][0]["volumeMounts"] if each["mountPath"] == directory)
+    (volume,) = (each for each in pod["volumes"] if each["name"] == mount)
+    assert variables["AWS_ROLE_ARN"] == role
+    assert volume["projected"]["sources"] == [{"serviceAccountToken": {"audience": "sts.amazonaws.com", "path": name}}]
+    assert "needs backup.serviceAccountName" in helm("template", backup={"enabled": True, "webIdentity": {"roleArn": role}}).stderr
+
+
 def test_the_network_policy_admits_the_pods_of_the_chart_and_those_that_are_listed():
     def admitted(**lists):
         objects = rendered(networkPolicy={"enabled": True, **lists}, config={"grpc": {"address": ":9201"}})

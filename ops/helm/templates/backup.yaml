@@ -1,4 +1,8 @@
 {{- if .Values.backup.enabled }}
+{{- $identity := .Values.backup.webIdentity | default dict }}
+{{- if and $identity.roleArn (not .Values.backup.serviceAccountName) }}
+{{- fail "backup.webIdentity needs backup.serviceAccountName: a role that trusts the default account is open to every pod of the namespace." }}
+{{- end }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -55,6 +59,10 @@ spec:
                 - name: RUSTFS_BACKUP_TO
                   valueFrom:
                     secretKeyRef: {name: rustfs-backup, key: RUSTFS_BACKUP_TO}
+                {{- with $identity.roleArn }}
+                - {name: AWS_ROLE_ARN, value: {{ quote . }}}
+                - {name: AWS_WEB_IDENTITY_TOKEN_FILE, value: /var/run/secrets/rustfs-backup/token}
+                {{- end }}
               envFrom:
                 - secretRef: {name: rustfs-backup}
               resources:
@@ -66,6 +74,9 @@ spec:
               # The parts of a very large backup are buffered here.
               volumeMounts:
                 - {name: parts, mountPath: /tmp}
+                {{- if $identity.roleArn }}
+                - {name: web-identity, mountPath: /var/run/secrets/rustfs-backup, readOnly: true}
+                {{- end }}
                 {{- range $index, $name := .Values.backup.secretMounts }}
                 - {name: secret-{{ $index }}, mountPath: /etc/rustfs-secrets/{{ $name }}, readOnly: true}
                 {{- end }}
@@ -74,6 +85,12 @@ spec:
                 {{- end }}
           volumes:
             - {name: parts, emptyDir: {}}
+            {{- if $identity.roleArn }}
+            - name: web-identity
+              projected:
+                sources:
+                  - serviceAccountToken: {audience: {{ $identity.audience | default "sts.amazonaws.com" | quote }}, path: token}
+            {{- end }}
             {{- range $index, $name := .Values.backup.secretMounts }}
             - {name: secret-{{ $index }}, secret: {secretName: {{ quote $name }}}}
             {{- end }}
