@@ -175,8 +175,8 @@ extension BackupError {
 
     /// Throws `.spaceMissing` unless the file system has that many bytes available. Blocks.
     package static func requireSpace(_ needed: UInt64, at path: String, _ fileSystem: any FileSystem) throws(BackupError) {
-        let available = try files { () throws(FileSystemError) in try fileSystem.availableByteCount(at: path) }
-        guard needed <= available else { throw .spaceMissing(path: path, needed: needed, available: available) }
+        let available = try files { () throws(FileSystemError) in try fileSystem.knownAvailableByteCount(at: path) }
+        if let available, needed > available { throw .spaceMissing(path: path, needed: needed, available: available) }
     }
 
     /// Like `requireSpace`, but `spare` bytes must remain.

@@ -14,8 +14,9 @@ package final class BackupWriter: Sendable {
     let path: String
     let temporaryPath: String
     private let directory: String
-    private let file: any File
-    private let fileSystem: any FileSystem
+    /// Nil once it is closed.
+    private let file: Mutex<(any File)?>
+    let fileSystem: any FileSystem
     private let progress = Mutex(Progress())
 
     /// - Throws: `.fileSystem`.
@@ -25,10 +26,11 @@ package final class BackupWriter: Sendable {
         self.fileSystem = fileSystem
         let temporaryPath = "\(path).\(String(UInt64.random(in: .min ... .max), radix: 16)).partial"
         self.temporaryPath = temporaryPath
-        file = try BackupError.files { () throws(FileSystemError) in try fileSystem.open(temporaryPath, .createNew) }
+        file = Mutex(try BackupError.files { () throws(FileSystemError) in try fileSystem.open(temporaryPath, .createNew) })
     }
 
     package func write(_ bytes: [UInt8]) throws(BackupError) {
+        guard let file = file.withLock({ $0 }) else { preconditionFailure("Nothing is written after `finish`") }
         let offset = progress.withLock { $0.offset }
         try BackupError.files { () throws(FileSystemError) in try file.write(bytes, at: offset) }
         let begun: (from: UInt64, byteCount: UInt64)? = progress.withLock { progress in
@@ -45,30 +47,21 @@ package final class BackupWriter: Sendable {
     ///
     /// - Throws: `.exists`, `.fileSystem`, and what `check` throws; the temporary file is for `abandon` then.
     package func finish(check: (OpenedBackup) throws(BackupError) -> Void) throws(BackupError) {
-        try BackupError.files { () throws(FileSystemError) in try file.synchronize() }
+        // It is closed first, since some network file systems store, read or rename a file only then.
+        do throws(FileSystemError) { try file.withLock { $0.take() }?.synchronize() } catch {
+            if !error.isUnsupported { throw .fileSystem(error) }
+        }
         try check(OpenedBackup(opening: temporaryPath, fileSystem: fileSystem))
         do throws(FileSystemError) { try publish() } catch {
             if error.code == .exists { throw .exists(path: path) }
             throw .fileSystem(error)
         }
         do throws(FileSystemError) { try fileSystem.synchronizeDirectory(directory) } catch {
+            // A directory that may only be written to cannot be opened for this.
+            if error.isUnsupported || error.code == .permission { return }
             // No one may find a file whose maker was told that it failed.
             try? fileSystem.unlink(path)
             throw .fileSystem(error)
-        }
-    }
-
-    /// A link refuses a name that is taken, which a rename would replace.
-    private func publish() throws(FileSystemError) {
-        do throws(FileSystemError) {
-            try fileSystem.link(temporaryPath, to: path)
-            try fileSystem.unlink(temporaryPath)
-        } catch {
-            guard error.code == .cannotLink else { throw error }
-            if try fileSystem.exists(path) {
-                throw FileSystemError(number: FileSystemError.Code.exists.number, operation: "rename", path: path)
-            }
-            try fileSystem.rename(temporaryPath, to: path)
         }
     }
 

@@ -45,7 +45,9 @@ private struct PipeOutput: SnapshotOutput {
     func abandon() {}
 
     func finish() throws {
-        do { try descriptor.synchronizeIfFile() } catch { throw TransferError(.mayBeStored, "\(error)") }
+        do { try descriptor.synchronizeIfFile() } catch {
+            if (error as? FileSystemError)?.isUnsupported != true { throw TransferError(.mayBeStored, "\(error)") }
+        }
     }
 }
 
