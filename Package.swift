@@ -416,7 +416,7 @@ let package = Package(
             ["Authorization", "MetadataState", "RandomTestKit", "SharedOperations", "Crypto", "NIOCore", "NIOPosix"]),
         tests("Tests/SimulationKitTests", ["Raft", "SimulationKit"]),
         tests("Tests/TLSCertificatesTests", ["LogTestKit", "ServerTestKit", "TLSCertificates", "Logging"]),
-        tests("Tests/SnapshotLocationsTests", ["SnapshotLocations"]),
+        tests("Tests/SnapshotLocationsTests", ["Addresses", "SnapshotLocations"]),
         tests("Tests/TelemetryTests", ["Telemetry", "Logging", "Metrics"]),
         tests("Tests/TextFormatsTests", ["RandomTestKit", "TextFormats"]),
         tests("Tests/TidyTests"),

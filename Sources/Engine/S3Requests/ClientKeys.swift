@@ -4,7 +4,8 @@ import SavedFiles
 import Synchronization
 import TextFormats
 
-/// The keys and the session token that requests are signed with. Keys in files can be replaced while the program runs.
+/// The keys and the session token that requests are signed with. Keys in files can be replaced while the program runs, and those
+/// of a web identity are renewed.
 package final class ClientKeys: Sendable {
     package enum Source: Sendable {
         case text(String)
@@ -15,6 +16,11 @@ package final class ClientKeys: Sendable {
         var access: String
         var secret: String
         var token: String?
+    }
+
+    private enum Origin {
+        case given(access: Source, secret: Source, token: Source?)
+        case assumed(WebIdentity)
     }
 
     private struct State {
@@ -31,15 +37,18 @@ package final class ClientKeys: Sendable {
     /// Session tokens have several thousand characters, and may be saved as UTF-16.
     private static let fileByteCountMax = 64 << 10
 
-    private let access: Source
-    private let secret: Source
-    private let token: Source?
+    private let origin: Origin
     private let state: Mutex<State>
 
     package init(access: Source, secret: Source, token: Source? = nil) async throws(S3Failure) {
         let credentials = try await Self.read(access, secret, token)
-        (self.access, self.secret, self.token) = (access, secret, token)
+        origin = .given(access: access, secret: secret, token: token)
         state = Mutex(State(latest: credentials))
+    }
+
+    package init(_ identity: WebIdentity) {
+        origin = .assumed(identity)
+        state = Mutex(State(latest: identity.credentials))
     }
 
     /// Why what the files hold is not in use.
@@ -50,6 +59,7 @@ package final class ClientKeys: Sendable {
     /// Makes a request, and repeats it if it is refused and there are other credentials to try.
     /// - Parameter mayRepeat: if not, such a refusal is transient, and the next call uses the others.
     func signing<Value>(mayRepeat: Bool, _ request: (Credentials) async throws -> Value) async throws -> Value {
+        if case .assumed(let identity) = origin { return try await identity.signing(mayRepeat: mayRepeat, request) }
         let isFresh = await reload(after: Self.ageMax)
         var credentials = state.withLock { state in
             (mayRepeat && isFresh) || state.refused != state.latest ? state.latest : state.accepted ?? state.latest
@@ -90,7 +100,7 @@ package final class ClientKeys: Sendable {
             state.readAt = .now
             return true
         }
-        guard isDue else { return false }
+        guard isDue, case .given(let access, let secret, let token) = origin else { return false }
         do throws(S3Failure) {
             let credentials = try await Self.read(access, secret, token)
             state.withLock { ($0.latest, $0.problem) = (credentials, nil) }
@@ -107,7 +117,7 @@ package final class ClientKeys: Sendable {
         return credentials
     }
 
-    private static func read(_ source: Source) async throws(S3Failure) -> String {
+    static func read(_ source: Source, noun: String = "key") async throws(S3Failure) -> String {
         switch source {
         case .text(let text): return text
         case .file(let path):
@@ -116,9 +126,9 @@ package final class ClientKeys: Sendable {
                 text = try await NIOThreadPool.singleton.runIfActive {
                     try SavedFile(path, byteCountMax: fileByteCountMax).text()
                 }
-            } catch { throw S3Failure("the key file '\(path)' \(error)") }
+            } catch { throw S3Failure("the \(noun) file '\(path)' \(error)") }
             let key = text.withoutSurroundingSpace
-            guard isKey(key) else { throw S3Failure("the key file '\(path)' must contain one key and nothing else") }
+            guard isKey(key) else { throw S3Failure("the \(noun) file '\(path)' must contain one \(noun) and nothing else") }
             return key
         }
     }

@@ -1,3 +1,4 @@
+import Addresses
 import ArgumentParser
 package import Backup
 import FileAccess
@@ -69,6 +70,8 @@ package struct InspectionOptions: ParsableArguments, Sendable {
         do throws(InvalidConfiguration) {
             configuration = try ServerConfiguration.load(file: config, environment: KeyOptions.environment).configuration
         } catch { throw TransferError(.usage, error.description) }
+        // For an S3 location and for Vault. An inspection asks no node.
+        OutboundPolicy.current = configuration.outbound
         return try keys.makeTrial(configuration)
     }
 

@@ -1,6 +1,5 @@
 import Addresses
 import ArgumentParser
-import Foundation
 import S3Requests
 
 /// How to reach the server of an `s3://` location. The variables are those of the AWS CLI.
@@ -8,7 +7,7 @@ package struct S3Options: ParsableArguments, Sendable {
     @Option(
         name: .customLong("s3-endpoint"),
         help: ArgumentHelp(
-            "Server of s3:// locations. The keys come from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN; append _FILE to name a file. (environment: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL)",
+            "Server of s3:// locations. The keys come from AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN; append _FILE to name a file. Without them, AWS_WEB_IDENTITY_TOKEN_FILE is exchanged for the keys of AWS_ROLE_ARN. RUSTFS_PROXY names an HTTP proxy. (environment: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL)",
             valueName: "url"))
     var endpoint: String?
 
@@ -29,38 +28,27 @@ package struct S3Options: ParsableArguments, Sendable {
     package init() {}
 
     func file(bucket: String, key: String) async throws -> S3File {
-        guard let endpoint = endpoint ?? Self.variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL") else {
+        let environment = S3Environment.current
+        guard let endpoint = endpoint ?? environment["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"] else {
             throw TransferError(.usage, "An s3:// location needs --s3-endpoint or AWS_ENDPOINT_URL.")
         }
         let url: ServiceURL
         do { url = try ServiceURL(s3Endpoint: endpoint) } catch {
             throw TransferError(.usage, "The S3 endpoint is not valid: it \(error). Use http://host:port or https://host:port.")
         }
-        guard let access = Self.key("AWS_ACCESS_KEY_ID"), let secret = Self.key("AWS_SECRET_ACCESS_KEY") else {
-            throw TransferError(.usage, "An s3:// location needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
-        }
+        let policy = try environment.outboundPolicy()
+        let region = region ?? environment["AWS_REGION", "AWS_DEFAULT_REGION"] ?? "us-east-1"
+        let authorityFile = authorityFile ?? environment["AWS_CA_BUNDLE"]
         let client: S3Client
         do {
-            let keys = try await ClientKeys(access: access, secret: secret, token: Self.key("AWS_SESSION_TOKEN"))
+            let keys = try await environment.keys(for: url, region: region, authorityFile: authorityFile, policy: policy)
             client = try await S3Client(
-                url, hostedBucket: isVirtualHosted ? bucket : nil,
-                region: region ?? Self.variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1", keys: keys,
-                authorityFile: authorityFile ?? Self.variable("AWS_CA_BUNDLE"))
-        } catch { throw TransferError(.unreadable, "\(error)") }
+                url, hostedBucket: isVirtualHosted ? bucket : nil, region: region, keys: keys, authorityFile: authorityFile,
+                policy: policy)
+        } catch { throw error as? TransferError ?? TransferError(.unreadable, "\(error)") }
         guard !key.isEmpty, let file = try? S3File(client, bucket: bucket, key: key) else {
             throw TransferError(.usage, "The key after s3://\(bucket)/ must have 1 to 1,024 bytes.")
         }
         return file
-    }
-
-    private static func key(_ name: String) -> ClientKeys.Source? {
-        if let path = variable("\(name)_FILE") { return .file(path) }
-        return variable(name).map { .text($0) }
-    }
-
-    /// The first that has a value. A Kubernetes secret often ends with a line break.
-    static func variable(_ names: String...) -> String? {
-        let environment = ProcessInfo.processInfo.environment
-        return names.compactMap { environment[$0]?.trimmingCharacters(in: .whitespacesAndNewlines) }.first { !$0.isEmpty }
     }
 }

@@ -32,7 +32,7 @@ package struct UploadPart {
 
     /// It loses its name at once, so that a crash leaves no data behind.
     private static func makeFile() throws -> any File {
-        let path = "\(S3Options.variable("TMPDIR") ?? "/tmp")/rustfs-part-\(UInt64.random(in: .min ... .max))"
+        let path = "\(S3Environment.current["TMPDIR"] ?? "/tmp")/rustfs-part-\(UInt64.random(in: .min ... .max))"
         do {
             let file = try POSIXFileSystem().open(path, .createNew)
             try POSIXFileSystem().unlink(path)
