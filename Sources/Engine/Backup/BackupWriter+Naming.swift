@@ -1,6 +1,6 @@
 import FileAccess
 
-/// Backups are written to FAT, SMB, NFS and FUSE, so each way to name a file has another behind it. None replaces a file.
+/// Backups are written to FAT, SMB, NFS and FUSE, so each way to name a file has another behind it.
 extension BackupWriter {
     private static let copyByteCount = 1 << 20
     /// Covers the end of a backup, which has the digest of all its bytes.
@@ -15,8 +15,11 @@ extension BackupWriter {
             if !isPublished {
                 // File systems without links say so with almost any error, even EIO.
                 if error.code == .exists || error.code == .noSpace { throw error }
-                // A rename replaces what it finds, so an empty file takes the name first.
-                _ = try fileSystem.open(path, .createNew)
+                // A rename replaces what it finds. An empty file must not hold the name meanwhile: a mounted bucket stores that
+                // some time after it is closed, which can undo the rename.
+                if try fileSystem.exists(path) {
+                    throw FileSystemError(number: FileSystemError.Code.exists.number, operation: "rename", path: path)
+                }
                 if (try? fileSystem.rename(temporaryPath, to: path)) == nil, !isPublished { try copy() }
             }
         }
@@ -31,9 +34,8 @@ extension BackupWriter {
         return try file.readBytes(at: size - count, byteCount: Int(count))
     }
 
-    /// In the place of our empty file. A mounted bucket may be able to write only a new one.
     private func copy() throws(FileSystemError) {
-        let target = try fileSystem.open(path, (try? fileSystem.unlink(path)) == nil ? .update : .createNew)
+        let target = try fileSystem.open(path, .createNew)
         do throws(FileSystemError) {
             let source = try fileSystem.open(temporaryPath, .read)
             let size = try source.byteCount()
