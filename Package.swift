@@ -351,7 +351,7 @@ let package = Package(
                 "BodyIdentity", "Checksum", "InMemoryStorage", "KeyValueStore", "Maintenance", "MetadataState", "RandomTestKit",
                 "Crypto", "NIOCore",
             ]),
-        tests("Tests/MigrationCopyTests", ["AccessPolicy", "MetadataState", "Migration", "MigrationCopy"]),
+        tests("Tests/MigrationCopyTests", ["AccessPolicy", "MetadataState", "Migration", "MigrationCopy", "TextFormats"]),
         tests("Tests/MigrationTests", ["MetadataState", "Migration", "S3Requests", "TextFormats", "NIOHTTP1"]),
         tests("Tests/NameLookupTests", ["NameLookup", "NIOCore", "NIOPosix"]),
         tests("Tests/MirroringTests", ["FeedDelivery", "MetadataState", "Mirroring"]),

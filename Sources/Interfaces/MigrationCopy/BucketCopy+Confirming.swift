@@ -34,7 +34,7 @@ extension BucketCopy {
         }
         var unlisted = surplus
         for _ in 0..<2 {
-            var next = SourceListing(source, bucket: bucket, withVersions: first.withVersions)
+            var next = listing(of: bucket, at: source, withVersions: first.withVersions)
             (next.cutoffMilliseconds, next.awaited) = (first.cutoffMilliseconds, unlisted)
             while try await next.nextHistory() != nil {}
             if next.olderCounts.contains(where: { $0.value > first.olderCounts[$0.key, default: 0] }) {
@@ -52,6 +52,6 @@ extension BucketCopy {
         }
         guard first.keyCount == 0 else { return }
         if keyCounts.withLock({ $0[bucket] ?? 0 }) > 0 { return fail("MinIO lists no keys, but its statistics count some") }
-        log.remark(bucket, "the source lists it as empty")
+        log.remark(bucket, options.prefix.isEmpty ? "the source lists it as empty" : "the source lists no key with this prefix")
     }
 }

@@ -15,15 +15,38 @@ extension BucketCopy {
         fileprivate var mayHaveLocks = true
     }
 
+    /// A bucket's object lock configuration.
+    struct BucketLock {
+        var isEnabled = false
+        /// The elements of the default retention.
+        fileprivate var retention = ""
+
+        fileprivate init(_ document: [UInt8]?) throws {
+            guard let document, !document.isEmpty else { return }
+            let root = try XMLReader.read(document)
+            let rule = root.child("Rule")?.child("DefaultRetention")
+            // Some servers write the unit that is not used as well.
+            let fields = ["Mode", "Days", "Years"].compactMap { name in
+                rule?.value(name).flatMap { $0.isEmpty || $0 == "0" ? nil : "<\(name)>\($0)</\(name)>" }
+            }
+            (isEnabled, retention) = (root.value("ObjectLockEnabled") == "Enabled", fields.joined())
+        }
+    }
+
     private static let differs = "it differs from the existing setting, which is kept"
 
-    /// - Parameter isInUse: what the bucket lacks, a client may have removed.
+    /// Nil: it cannot be read, which is reported.
+    func sourceLock(of bucket: String) async throws -> BucketLock? {
+        try await sourceSetting("object-lock", of: bucket).map(BucketLock.init)
+    }
+
     /// - Throws: if the bucket may lack a protection that its copies need, unless it just cannot have it.
-    func prepareControls(of bucket: String, isInUse: Bool) async throws -> PreparedControls {
+    func prepareControls(of bucket: PreparedBucket, sourceLock: BucketLock?) async throws -> PreparedControls {
         var prepared = PreparedControls()
-        try await carry("encryption", of: bucket) { try await copyEncryption(of: bucket, isInUse: isInUse) }
-        try await carry("object-lock", of: bucket) { try await prepareLock(of: bucket, isInUse: isInUse, &prepared) }
-        try await carry("lifecycle", of: bucket) { try await prepareRules(of: bucket, isInUse: isInUse, &prepared) }
+        let name = bucket.name
+        try await carry("encryption", of: name) { try await copyEncryption(of: bucket) }
+        try await carry("object-lock", of: name) { try await prepareLock(of: bucket, like: sourceLock, &prepared) }
+        try await carry("lifecycle", of: name) { try await prepareRules(of: name, isInUse: bucket.isInUse, &prepared) }
         return prepared
     }
 
@@ -38,14 +61,35 @@ extension BucketCopy {
         }
         for case (let name, let document?) in [("object-lock", prepared.pendingLock), ("lifecycle", rules)] {
             await log.attempt("\(bucket)?\(name)") {
-                try await carry(name, of: bucket) { try await target.put(name, document, of: bucket) }
+                try await carry(name, of: bucket) {
+                    guard name == "lifecycle" else { return try await put(name, document, of: bucket) }
+                    try await offer(name, document, to: bucket)
+                    if maker != .ours, !options.isDryRun { try await withdrawRules(of: bucket, unlessLike: document) }
+                }
             }
         }
     }
 
-    func destination(_ bucket: String, _ controls: Destination.Controls, _ journal: CopyJournal) async -> Destination {
-        let destination = Destination(target, bucket: bucket, controls: controls, journal: journal, log: log)
-        if let refusal = await target.refusal(of: [Destination.timeHeader: ISODate.text(milliseconds: 0)], in: bucket) {
+    /// Garage drops the tags from a rule's filter without a word, and the rule then expires everything.
+    private func withdrawRules(of bucket: String, unlessLike document: [UInt8]) async throws {
+        guard let kept = try await settingHere("lifecycle", of: bucket) else { return }
+        let (wanted, found) = (try SourceLifecycle(document).configuration.rules, try SourceLifecycle(kept).configuration.rules)
+        if found.count == wanted.count, found.allSatisfy(wanted.contains) { return }
+        try await put("lifecycle", nil, of: bucket)
+        log.countInBucket { $0.settings.removeAll { $0 == "lifecycle" } }
+        log.remark(
+            "\(bucket)?lifecycle", "this setting is not copied, because the destination changes the meaning of its rules")
+    }
+
+    func destination(_ bucket: PreparedBucket, _ controls: Destination.Controls, _ journal: CopyJournal) async throws
+        -> Destination
+    {
+        if maker == .minIO, isHere(bucket.name), try await target.mayHide(options.probeKey, in: bucket.name) {
+            throw MigrationError("MinIO would hide the prefix from listings, because a part of it is an object there")
+        }
+        let listsVersions = try await maker == .ours ? true : versioningHere(of: bucket.name) != ""
+        let destination = Destination(bucket, of: self, controls: controls, journal: journal, listsVersions: listsVersions)
+        if let refusal = await refusal(of: [Destination.timeHeader: ISODate.text(milliseconds: 0)], in: bucket.name) {
             destination.stopKeepingTimes(after: refusal)
         }
         return destination
@@ -53,7 +97,9 @@ extension BucketCopy {
 
     // MARK: The three settings
 
-    private func copyEncryption(of bucket: String, isInUse: Bool) async throws {
+    private func copyEncryption(of prepared: PreparedBucket) async throws {
+        if options.omitted.contains(.encryption) { return }
+        let (bucket, isInUse) = (prepared.name, prepared.isInUse)
         let what = "\(bucket)?encryption"
         func byDefault(_ document: [UInt8]) throws -> (algorithm: String, keyID: String) {
             let chosen = try XMLReader.read(document).child("Rule")?.child("ApplyServerSideEncryptionByDefault")
@@ -62,44 +108,38 @@ extension BucketCopy {
         guard let found = await sourceSetting("encryption", of: bucket), !found.isEmpty else { return }
         let theirs = Array(found.text.replacingOccurrences(of: ">aws:kms:dsse<", with: ">aws:kms<").utf8)
         if theirs != found { log.remark(what, "DSSE-KMS becomes SSE-KMS, which encrypts once") }
-        let ours = try await target.setting("encryption", of: bucket)
+        let ours = try await settingHere("encryption", of: bucket)
         if ours == nil, !isInUse {
-            try await target.put("encryption", theirs, of: bucket)
+            try await enable(.encryption, in: prepared) { try await put("encryption", theirs, of: bucket) }
         } else if try (ours.map(byDefault) ?? ("", "")) != byDefault(theirs) {
             return log.remark(what, Self.differs)
         }
         // The setting stays without its key, so that uploads fail instead of being stored unencrypted.
         guard !isInUse, case let chosen = try byDefault(theirs), !chosen.algorithm.isEmpty else { return }
-        await log.attempt(what) { try await target.requireKey(chosen.keyID, in: bucket) }
+        await log.attempt(what) { try await requireKey(chosen.keyID, in: bucket) }
     }
 
-    private func prepareLock(of bucket: String, isInUse: Bool, _ prepared: inout PreparedControls) async throws {
-        func read(_ document: [UInt8]?) throws -> (isEnabled: Bool, retention: String) {
-            guard let document, !document.isEmpty else { return (false, "") }
-            let root = try XMLReader.read(document)
-            let retention = root.child("Rule")?.child("DefaultRetention")
-            // Some servers write the unit that is not used as well.
-            let fields = ["Mode", "Days", "Years"].compactMap { name in
-                retention?.value(name).flatMap { $0.isEmpty || $0 == "0" ? nil : "<\(name)>\($0)</\(name)>" }
-            }
-            return (root.value("ObjectLockEnabled") == "Enabled", fields.joined())
-        }
+    private func prepareLock(of bucket: PreparedBucket, like found: BucketLock?, _ prepared: inout PreparedControls)
+        async throws
+    {
         func document(_ rule: String) -> [UInt8] {
             Array(
                 "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>\(rule)</ObjectLockConfiguration>".utf8)
         }
-        let found = await sourceSetting("object-lock", of: bucket)
-        let theirs = try read(found)
+        let theirs = try found ?? BucketLock(nil)
         (prepared.current.sourceHasLock, prepared.mayHaveLocks) = (theirs.isEnabled, theirs.isEnabled || found == nil)
-        let ours = try read(try await targetSetting("object-lock", of: bucket, isNeeded: theirs.isEnabled))
+        let ours = try BucketLock(try await targetSetting("object-lock", of: bucket.name, isNeeded: theirs.isEnabled))
         (prepared.current.hasLock, prepared.current.hasDefaultRetention) = (ours.isEnabled, !ours.retention.isEmpty)
-        guard theirs.isEnabled else { return }
-        // Also in a bucket that is in use, because no client can have turned it off.
-        if !ours.isEnabled { try await target.put("object-lock", document(""), of: bucket) }
+        if options.omitted.contains(.locks) { prepared.current = Destination.Controls() }
+        guard theirs.isEnabled, !options.omitted.contains(.locks) else { return }
+        // Also in a read-through bucket, because no client can have turned it off.
+        if !ours.isEnabled {
+            try await enable(.locks, in: bucket) { try await put("object-lock", document(""), of: bucket.name) }
+        }
         prepared.current.hasLock = true
         if ours.retention == theirs.retention { return }
-        guard ours.retention.isEmpty, !(isInUse && ours.isEnabled) else {
-            return log.remark("\(bucket)?object-lock", Self.differs)
+        guard ours.retention.isEmpty, !(bucket.isInUse && ours.isEnabled) else {
+            return log.remark("\(bucket.name)?object-lock", Self.differs)
         }
         prepared.pendingLock = document("<Rule><DefaultRetention>\(theirs.retention)</DefaultRetention></Rule>")
     }
@@ -124,17 +164,14 @@ extension BucketCopy {
         var found: [UInt8]?
         await log.attempt("\(bucket)?\(name)") {
             let document = try await source.confirmedSetting(name, of: bucket) ?? []
-            // A server that does not know the subresource lists the bucket instead.
-            if name == "object-lock", !document.isEmpty, try XMLReader.read(document).name != "ListBucketResult" {
-                _ = try SourceLock.isInForce(name, document)
-            }
+            if name == "object-lock", !document.isEmpty { _ = try SourceLock.isInForce(name, document) }
             found = try document.isEmpty || XMLReader.read(document).children.isEmpty ? [] : document
         }
         return found
     }
 
     private func targetSetting(_ name: String, of bucket: String, isNeeded: Bool) async throws -> [UInt8]? {
-        do { return try await target.setting(name, of: bucket) } catch let error as MigrationError
+        do { return try await settingHere(name, of: bucket) } catch let error as MigrationError
             where error.status == 403 && !isNeeded
         {
             return nil

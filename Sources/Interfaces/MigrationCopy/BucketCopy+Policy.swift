@@ -20,24 +20,31 @@ extension BucketCopy {
 
     /// Marks the policy that stands in for the source's until that one is installed.
     private static let lockID = "LockedUntilMigrated"
-    /// MinIO names this owner for all buckets, in every installation.
-    private static let minIOOwnerID = "02d6176db174dc93cb1b899f7c6078f08654445fe8cf1b6ce98d8855f66bdbf4"
 
     /// Finds out which policy the bucket is to get, and locks the bucket if that policy denies something: users must not read
     /// during the copy what they cannot read before and after it. A policy that the bucket has here stays.
-    /// - Parameter isInUse: if it has no policy, a client may have removed it.
     /// - Throws: if the bucket cannot be locked.
-    func preparePolicy(of bucket: String, dialect: PolicyDialect?, isInUse: Bool, _ journal: CopyJournal) async throws
-        -> PendingPolicy?
-    {
+    func preparePolicy(of prepared: PreparedBucket, _ journal: CopyJournal) async throws -> PendingPolicy? {
+        let (bucket, isInUse, dialect) = (prepared.name, prepared.isInUse, options.policyDialect)
         let what = "\(bucket)?policy"
+        guard maker == .ours else {
+            // Its users are others, and it may ignore a condition or a Deny.
+            await log.attempt(what) {
+                guard try await source.confirmedSetting("policy", of: bucket) != nil else { return }
+                if try await settingHere("policy", of: bucket) != nil {
+                    return log.remark(what, "it is not copied, and the destination's own policy is kept")
+                }
+                log.lose(what, "it is not copied, because another maker's store reads policies differently: set one there")
+            }
+            return nil
+        }
         var pending: PendingPolicy?
         var needsLock = false
         await log.attempt(what) {
-            let present = try await target.setting("policy", of: bucket)
+            let present = try await settingHere("policy", of: bucket)
             let isLocked = present?.text.contains("\"\(Self.lockID)\"") == true
             // A policy that cannot be read may deny anything.
-            needsLock = present == nil && !isInUse && dialect != .minio
+            needsLock = present == nil && (!isInUse || prepared.isShared) && dialect != .minio
             let theirs = try await source.confirmedSetting("policy", of: bucket)
             let dialect =
                 if theirs == nil || dialect != nil { dialect } else {
@@ -52,6 +59,9 @@ extension BucketCopy {
                 == wanted.map({ PolicyText.meaning(of: $0.document.text) })
             {
                 return
+            } else if prepared.isShared, !isLocked {
+                needsLock = present == nil && wanted?.deniesUsers == true
+                log.remark(what, "it differs from the source's, and is kept")
             } else if let present, !isLocked, !options.keepsExtra, try await journal.hasInstalled(policy: present) {
                 let isPublic = wanted == nil && PolicyText.isPublic(present)
                 guard options.overwrites, !isInUse else {
@@ -60,7 +70,7 @@ extension BucketCopy {
                             + (isInUse ? ": change the policy here" : " (see --overwrite)"))
                 }
                 pending = wanted.map { PendingPolicy(document: $0.document) }
-                if wanted == nil { try await target.send(.init(method: .DELETE, bucket: bucket, query: ["policy": ""])) }
+                if wanted == nil { try await put("policy", nil, of: bucket) }
             } else if wanted != nil {
                 if let present, !isInUse, !options.keepsExtra, PolicyText.isPublic(present) {
                     throw MigrationError(
@@ -69,7 +79,7 @@ extension BucketCopy {
                 }
                 log.remark(what, "it differs from the existing policy, which is kept")
             } else if isLocked {
-                try await target.send(.init(method: .DELETE, bucket: bucket, query: ["policy": ""]))
+                try await put("policy", nil, of: bucket)
             } else if let present, !isInUse, PolicyText.isPublic(present) {
                 throw MigrationError(
                     "the bucket is public here but not at the source: delete its policy here if it should be private")
@@ -77,7 +87,11 @@ extension BucketCopy {
                 log.remark(what, "it exists only here and is kept")
             }
         }
-        if needsLock {
+        if needsLock, prepared.isShared {
+            throw MigrationError(
+                "the source's policy may deny access to these objects, and the bucket here has none: give it a policy first")
+        }
+        if needsLock, !options.isDryRun {
             try await retrying { try await lock(bucket) }
             if pending == nil { log.remark(what, "the bucket stays locked for users until a run can read its policy") }
         }
@@ -92,7 +106,7 @@ extension BucketCopy {
                 throw MigrationError(
                     "\(error) (the bucket stays locked for all but the root user and this key until it has a policy)")
             }
-            await journal.note(policy: policy.document)
+            if !options.isDryRun { await journal.note(policy: policy.document) }
         }
     }
 
@@ -101,7 +115,7 @@ extension BucketCopy {
     }
 
     private func put(_ policy: PendingPolicy, in bucket: String) async throws {
-        do { try await target.put("policy", policy.document, of: bucket) } catch let error as MigrationError
+        do { try await put("policy", policy.document, of: bucket) } catch let error as MigrationError
             where error.status == 403
         {
             // The source may have got its public policy before the block that forbids new ones. The block was copied first,
@@ -115,10 +129,10 @@ extension BucketCopy {
                 try rules(block).contains("BlockPublicPolicy"), try rules(block) == rules(theirs)
             else { throw error }
             let lifted = block.text.replacingOccurrences(of: "<BlockPublicPolicy>true<", with: "<BlockPublicPolicy>false<")
-            try await target.put(name, Array(lifted.utf8), of: bucket)
+            try await put(name, Array(lifted.utf8), of: bucket)
             var refusal: (any Error)?
-            do { try await target.put("policy", policy.document, of: bucket) } catch { refusal = error }
-            await log.attempt("\(bucket)?\(name)") { try await target.put(name, block, of: bucket) }
+            do { try await put("policy", policy.document, of: bucket) } catch { refusal = error }
+            await log.attempt("\(bucket)?\(name)") { try await put(name, block, of: bucket) }
             if let refusal { throw refusal }
         }
     }
@@ -132,12 +146,9 @@ extension BucketCopy {
         return translated.document.map { (Array($0.utf8), false) }
     }
 
-    /// A proxy may replace the header `Server`, but it leaves the list of buckets alone.
     private func dialectOfSource(_ bucket: String) async throws -> PolicyDialect {
         do {
-            let (headers, body) = try await source.send(.init())
-            let owner = try XMLReader.read(body).child("Owner")?.value("ID")
-            return headers.areOfMinIO || owner == Self.minIOOwnerID ? .minio : .aws
+            return try await source.maker() == .minIO ? .minio : .aws
         } catch let error as MigrationError where error.status == 403 {
             let headers = try await source.send(.init(bucket: bucket, query: ["policy": ""])).headers
             return headers.areOfMinIO ? .minio : .aws
@@ -154,6 +165,6 @@ extension BucketCopy {
             "Resource":["arn:aws:s3:::\(bucket)","arn:aws:s3:::\(bucket)/*"],"Condition":{"StringNotEquals":\
             {"aws:PrincipalType":"Account","aws:userid":"\(caller?.value("UserId") ?? "")"}}}]}
             """
-        try await target.put("policy", Array(document.utf8), of: bucket)
+        try await change(.init(method: .PUT, bucket: bucket, query: ["policy": ""], body: Array(document.utf8)))
     }
 }

@@ -60,19 +60,18 @@ extension BucketCopy {
     private static let advice = "find them on its drives and pass them with --unlisted (see docs/reference/migrate.md)"
 
     /// Warns if the source is one that hides keys, and asks how many it has.
-    func lookForUnlistedKeys(in buckets: [String]) async {
+    func lookForUnlistedKeys(in buckets: [String], sourceMaker: StoreMaker) async {
         for bucket in options.unlisted?.buckets ?? [] where !buckets.contains(bucket) {
             log.remark(bucket, "--unlisted contains keys of this bucket, which is not being copied")
         }
-        guard let first = buckets.first, let answer = try? await source.send(.init(method: .HEAD, bucket: first)),
-            answer.headers.areOfMinIO
-        else { return }
+        guard sourceMaker == .minIO else { return }
         if options.unlisted == nil {
             log.remark(
                 "the source", "MinIO does not list a key such as a/b while it has an object a. If you have any, \(Self.advice)")
         }
         let request = S3Client.Request(bucket: "minio", key: ObjectKey(validated: Array("admin/v3/accountinfo".utf8)))
-        guard let body = try? await source.send(request).body,
+        // The statistics say nothing about a prefix.
+        guard options.prefix.isEmpty, let body = try? await source.send(request).body,
             let account = try? JSONDecoder().decode(Account.self, from: Data(body))
         else { return }
         keyCounts.withLock { counts in for bucket in account.buckets { counts[bucket.name] = bucket.objects } }

@@ -7,7 +7,7 @@ import S3Requests
 import Synchronization
 import TextFormats
 
-/// One of our buckets during a run: what its copies can keep of their originals. Whatever they lose is reported once.
+/// A bucket at the destination during a run: what its copies can keep of their originals. Whatever they lose is reported once.
 final class Destination: CopyDestination {
     /// The bucket's settings while the objects are copied.
     struct Controls {
@@ -22,24 +22,42 @@ final class Destination: CopyDestination {
 
     static let timeHeader = "x-amz-rustfs-last-modified"
 
-    let client: S3Client
+    private struct State {
+        var keepsTimes: Bool
+        var lacking: Set<StoreFeature>
+        /// The store's ETags have turned out to be no MD5s.
+        var hidesMD5 = false
+        var remarks: Set<String> = []
+        var knownKeys: Set<String> = []
+    }
+
+    let run: BucketCopy
     let bucket: String
     let controls: Controls
     let journal: CopyJournal
-    private let log: MigrationLog
-    private let state = Mutex((keepsTimes: true, remarks: Set<String>(), knownKeys: Set<String>()))
+    let listsVersions: Bool
+    private let state: Mutex<State>
 
-    init(_ client: S3Client, bucket: String, controls: Controls, journal: CopyJournal, log: MigrationLog) {
-        self.journal = journal
-        (self.client, self.bucket, self.controls, self.log) = (client, bucket, controls, log)
+    init(_ bucket: BucketCopy.PreparedBucket, of run: BucketCopy, controls: Controls, journal: CopyJournal, listsVersions: Bool)
+    {
+        (self.run, self.bucket, self.controls) = (run, bucket.name, controls)
+        (self.journal, self.listsVersions) = (journal, listsVersions)
+        state = Mutex(State(keepsTimes: run.maker == .ours, lacking: bucket.lacking))
     }
 
-    var isOurs: Bool { true }
+    var client: S3Client { run.target }
+    var isOurs: Bool { run.maker == .ours }
     var ownsUploads: Bool { true }
+    /// False if a dry run would have created it.
+    var exists: Bool { run.isHere(bucket) }
+    /// Whether `requireRoom` can fail.
+    var mayRefuse: Bool {
+        state.withLock { !$0.lacking.subtracting(run.options.omitted).isDisjoint(with: [.tags, .encryption]) }
+    }
     var keepsTimes: Bool { state.withLock { $0.keepsTimes } }
 
     func remark(_ text: String) {
-        if state.withLock({ $0.remarks.insert(text).inserted }) { log.remark(bucket, text) }
+        if state.withLock({ $0.remarks.insert(text).inserted }) { run.log.remark(bucket, text) }
     }
 
     /// Stops sending modification times if the error says that they are refused. - Returns: whether it does.
@@ -52,19 +70,49 @@ final class Destination: CopyDestination {
         return true
     }
 
+    /// A store may encrypt without being asked, and then answer with other ETags. From then on it gets each MD5 beforehand.
+    /// - Returns: whether the copy is worth another attempt.
+    func startSendingMD5(after error: MigrationError) -> Bool {
+        guard !isOurs, error.description == MigrationError.mismatch.description else { return false }
+        state.withLock { $0.hidesMD5 = true }
+        return true
+    }
+
+    func noteLack(of feature: StoreFeature) { state.withLock { _ = $0.lacking.insert(feature) } }
+
+    /// Fails if the copy would lose something that the operator has not given up.
+    func requireRoom(for object: SourceObject) throws {
+        let lacking = state.withLock { $0.lacking }
+        if lacking.contains(.encryption), encryption(for: object) != nil { throw StoreFeature.encryption.refusal() }
+        if lacking.contains(.tags), metadata(of: object)["x-amz-tagging"] != nil { throw StoreFeature.tags.refusal() }
+    }
+
+    /// With the tags, unless the copies do without them.
+    func metadata(of object: SourceObject) -> [String: String] {
+        object.headers.filter { $0.key != "x-amz-tagging" || !run.options.omitted.contains(.tags) }
+    }
+
+    func encryption(for object: SourceObject) -> BucketEncryption.Default? {
+        run.options.omitted.contains(.encryption) ? nil : object.head.encryption
+    }
+
     /// Whether the bucket's default retention would lock the copy although its original has no retention.
     func wouldLockAnew(_ object: SourceObject) -> Bool { controls.hasDefaultRetention && object.activeRetention == nil }
 
     func locks(_ object: SourceObject) -> Bool { controls.hasLock && object.isLocked || wouldLockAnew(object) }
 
-    func needsMD5(_ object: SourceObject) -> Bool { false }
+    func needsMD5(_ object: SourceObject) -> Bool {
+        !isOurs
+            && (object.head.digest != .certain || encryption(for: object) != nil || controls.hasLock
+                || state.withLock { $0.hidesMD5 })
+    }
 
     func headers(for object: SourceObject) async throws -> [String: String] {
-        var headers = object.headers
+        var headers = metadata(of: object)
         if state.withLock({ $0.keepsTimes }) { headers[Self.timeHeader] = object.keptMilliseconds.map(ISODate.text) }
-        if let encryption = object.head.encryption {
+        if let encryption = encryption(for: object) {
             if !state.withLock({ $0.knownKeys.contains(encryption.keyID) }) {
-                try await client.requireKey(encryption.keyID, in: bucket)
+                try await run.requireKey(encryption.keyID, in: bucket)
                 state.withLock { _ = $0.knownKeys.insert(encryption.keyID) }
             }
             headers.merge(encryption.headers) { $1 }
@@ -86,7 +134,14 @@ final class Destination: CopyDestination {
         guard wouldLockAnew(object), let version = answer.first(name: "x-amz-version-id") else { return }
         do {
             try await retrying {
-                try await setRetention(nil, of: key, version: version)
+                do { try await setRetention(nil, of: key, version: version) } catch let error as MigrationError
+                    where error.code == "MalformedXML"
+                {
+                    // Ceph cannot remove a retention, but shortens it to any time that is still to come.
+                    let now = answer.first(name: "date").flatMap(HTTPDate.milliseconds) ?? object.seenMilliseconds
+                    try await setRetention(
+                        Retention(mode: .governance, untilMilliseconds: now + 30_000), of: key, version: version)
+                }
             }
         } catch {
             remark(
@@ -111,25 +166,5 @@ final class Destination: CopyDestination {
             .init(
                 method: .PUT, bucket: bucket, key: key, query: ["legal-hold": "", "versionId": version],
                 body: Array(document.utf8)))
-    }
-}
-
-extension S3Client {
-    /// How our server refuses an empty upload with these headers. Its condition never holds, so nothing is stored.
-    /// A real upload would not do: the refusal of a large one may get lost when the server closes the connection.
-    func refusal(of headers: [String: String], in bucket: String) async -> MigrationError? {
-        var request = Request(
-            method: .PUT, bucket: bucket, key: ObjectKey(validated: Array("rustfs-migrate-probe".utf8)), headers: headers)
-        request.headers["if-match"] = "\"\(String(repeating: "0", count: 32))\""
-        do { try await send(request) } catch { return error as? MigrationError }
-        return nil
-    }
-
-    /// - Parameter keyID: empty: the default key.
-    func requireKey(_ keyID: String, in bucket: String) async throws {
-        let headers = BucketEncryption.Default(kind: keyID.isEmpty ? .managed : .named, keyID: keyID).headers
-        guard let refusal = await refusal(of: headers, in: bucket) else { return }
-        if refusal.code == "NotImplemented" { throw refusal }
-        if refusal.code == "KMS.NotFoundException" { throw MigrationError.missingKey(keyID) }
     }
 }

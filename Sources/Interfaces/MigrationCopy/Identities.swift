@@ -31,6 +31,16 @@ package struct Identities: Equatable, Sendable {
         var expiration: String?
     }
 
+    /// Sends the requests that change something. A dry run has no client for them.
+    private struct Changes {
+        let client: S3Client?
+
+        @discardableResult
+        func iam(_ action: String, _ parameters: [String: String?]) async throws -> XMLElement? {
+            try await client?.iam(action, parameters)
+        }
+    }
+
     /// Of users that a run has made: to another user of the same name it must give neither keys nor rights.
     private static let tag = "rustfs-migrated"
     /// With 100 entries each.
@@ -120,7 +130,7 @@ package struct Identities: Equatable, Sendable {
 
     /// Adds what is missing. Whoever would lack a policy or a group is left out, since that may deny something.
     /// - Parameter keepsExtra: a user of an earlier run whom the source lacks is no failure.
-    package func copy(to client: S3Client, keepsExtra: Bool, signing: Signing, log: MigrationLog) async throws {
+    package func copy(to client: S3Client, keepsExtra: Bool, isDryRun: Bool, signing: Signing, log: MigrationLog) async throws {
         var renamed = self
         if let prefix = prefixOfHidingPolicies {
             let readyMade = try await client.iam("ListPolicies", ["Scope": "AWS"]).members("Policies")
@@ -134,7 +144,7 @@ package struct Identities: Equatable, Sendable {
                 log.remark("policy \(name)", "a ready-made policy has that name, so it is called \(new) here")
             }
         }
-        try await renamed.add(to: client, keepsExtra: keepsExtra, signing: signing, log: log)
+        try await renamed.add(to: client, keepsExtra: keepsExtra, isDryRun: isDryRun, signing: signing, log: log)
     }
 
     private mutating func rename(policy name: String, to new: String) {
@@ -148,7 +158,8 @@ package struct Identities: Equatable, Sendable {
         (users, groups) = (users.mapValues(renaming), groups.mapValues(renaming))
     }
 
-    private func add(to client: S3Client, keepsExtra: Bool, signing: Signing, log: MigrationLog) async throws {
+    private func add(to client: S3Client, keepsExtra: Bool, isDryRun: Bool, signing: Signing, log: MigrationLog) async throws {
+        let changes = Changes(client: isDryRun ? nil : client)
         let here = try await Identities(at: client)
         var arns: [String: String] = [:]
         for (name, document) in policies.sorted(by: { $0.key < $1.key }) {
@@ -157,8 +168,8 @@ package struct Identities: Equatable, Sendable {
                     guard PolicyText.meaning(of: ours) == PolicyText.meaning(of: document) else { throw Self.nameTaken }
                     arns[name] = here.policyARNs[name]
                 } else {
-                    let made = try await client.iam("CreatePolicy", ["PolicyName": name, "PolicyDocument": document])
-                    arns[name] = made.child("Policy")?.value("Arn")
+                    let made = try await changes.iam("CreatePolicy", ["PolicyName": name, "PolicyDocument": document])
+                    arns[name] = isDryRun ? name : made?.child("Policy")?.value("Arn")
                 }
             }
         }
@@ -170,7 +181,7 @@ package struct Identities: Equatable, Sendable {
                         here.users.values.allSatisfy({ $0.isMigrated || !$0.groups.contains(name) })
                     else { throw Self.nameTaken }
                 }
-                try await Self.make("Group", name, group, over: here.groups[name], arns: arns, client)
+                try await Self.make("Group", name, group, over: here.groups[name], arns: arns, changes)
                 takenGroups.insert(name)
             }
         }
@@ -182,22 +193,23 @@ package struct Identities: Equatable, Sendable {
                     ? [] : try await client.iam("ListAccessKeys", ["UserName": name]).members("AccessKeyMetadata")
                 let present = Set(keys.compactMap { $0.value("AccessKeyId") })
                 func disable(_ key: Key) async throws {
-                    try await client.iam("UpdateAccessKey", ["UserName": name, "AccessKeyId": key.id, "Status": "Inactive"])
+                    try await changes.iam("UpdateAccessKey", ["UserName": name, "AccessKeyId": key.id, "Status": "Inactive"])
                 }
                 // First, so that no other failure leaves them in force.
                 for key in user.keys where !key.isActive && present.contains(key.id) { try await disable(key) }
                 if let group = user.groups.subtracting(takenGroups).min() {
                     throw MigrationError("its group \(group) was not copied")
                 }
-                try await Self.make("User", name, user, over: here.users[name], arns: arns, client)
-                for group in user.groups { try await client.iam("AddUserToGroup", ["UserName": name, "GroupName": group]) }
+                try await Self.make("User", name, user, over: here.users[name], arns: arns, changes)
+                for group in user.groups { try await changes.iam("AddUserToGroup", ["UserName": name, "GroupName": group]) }
                 // Last, when all that restricts the user is there.
                 for key in user.keys {
                     await log.attempt("key \(key.id)") {
                         if present.contains(key.id) {
-                            if key.isActive { try await Self.compareSecret(of: key, signing) }
+                            // The attempt would count as a use of the key.
+                            if key.isActive, !isDryRun { try await Self.compareSecret(of: key, signing) }
                         } else {
-                            try await client.iam(
+                            try await changes.iam(
                                 "CreateAccessKey",
                                 [
                                     "UserName": name, "AccessKeyId": key.id, "SecretAccessKey": key.secret,
@@ -258,7 +270,7 @@ package struct Identities: Equatable, Sendable {
 
     private static func make(
         _ kind: String, _ name: String, _ identity: Identity, over existing: Identity?, arns: [String: String],
-        _ client: S3Client
+        _ changes: Changes
     ) async throws {
         func arn(_ policy: String) throws -> String {
             guard let arn = arns[policy] else { throw MigrationError("its policy \(policy) was not copied") }
@@ -268,16 +280,16 @@ package struct Identities: Equatable, Sendable {
         if existing == nil {
             var parameters: [String: String?] = ["\(kind)Name": name, "Path": identity.path, "PermissionsBoundary": boundary]
             if kind == "User" { parameters.merge(["Tags.member.1.Key": tag, "Tags.member.1.Value": "true"]) { $1 } }
-            try await client.iam("Create\(kind)", parameters)
+            try await changes.iam("Create\(kind)", parameters)
         }
         for (policy, document) in identity.inlinePolicies where existing?.inlinePolicies[policy] == nil {
             if kind == "User", policy == MinIODefaults.ownKeysPolicyName {
-                try await client.iam(
+                try await changes.iam(
                     "TagUser", ["UserName": name, "Tags.member.1.Key": IAMRequest.mainKeyTag, "Tags.member.1.Value": "true"])
             }
-            try await client.iam("Put\(kind)Policy", ["\(kind)Name": name, "PolicyName": policy, "PolicyDocument": document])
+            try await changes.iam("Put\(kind)Policy", ["\(kind)Name": name, "PolicyName": policy, "PolicyDocument": document])
         }
-        for arn in attached { try await client.iam("Attach\(kind)Policy", ["\(kind)Name": name, "PolicyArn": arn]) }
+        for arn in attached { try await changes.iam("Attach\(kind)Policy", ["\(kind)Name": name, "PolicyArn": arn]) }
     }
 }
 

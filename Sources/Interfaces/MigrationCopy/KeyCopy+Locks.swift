@@ -88,7 +88,11 @@ extension KeyCopy {
         }
         if retention != copy.activeRetention {
             try await confirmPair()
-            try await destination.setRetention(retention, of: key, version: ours.id)
+            if run.options.isDryRun {
+                run.log.plan(name, "extend a retention")
+            } else {
+                try await destination.setRetention(retention, of: key, version: ours.id)
+            }
         }
         if retention != original.activeRetention {
             run.log.remark(name, "a version's retention differs from the one here, which is kept")
@@ -102,6 +106,7 @@ extension KeyCopy {
         if !isHeld, try await hasHeldTwin() {
             return run.log.remark(name, "a legal hold is kept, because the source may hold a version with the same content")
         }
+        if run.options.isDryRun { return run.log.plan(name, isHeld ? "set a legal hold" : "lift a legal hold") }
         try await destination.setLegalHold(isOn: isHeld, of: key, version: ours.id)
     }
 }

@@ -15,6 +15,8 @@ extension KeyCopy {
                 return false
             }
             if theirs.isDeleteMarker || theirs.modifiedMilliseconds == present[place].modifiedMilliseconds { return true }
+            // In another maker's store, two times are equal only by chance.
+            if run.maker != .ours { return true }
             for later in places[theirs.modifiedMilliseconds] ?? [] where later > place {
                 if try await isSame(theirs, present[later]) { return false }
             }
@@ -192,8 +194,9 @@ extension KeyCopy {
             let names = Set(original.headers.keys).union(copy.headers.keys).subtracting(["expires", "x-amz-tagging"])
             return names.allSatisfy { original.headers[$0] == copy.headers[$0] }
         }
-        guard original.headers == copy.headers, try await original.md5() == copy.md5() else { return false }
-        if original.head.encryption != nil, copy.head.encryption == nil {
+        guard destination.metadata(of: original) == destination.metadata(of: copy), try await original.md5() == copy.md5()
+        else { return false }
+        if original.head.encryption != nil, copy.head.encryption == nil, !run.options.omitted.contains(.encryption) {
             run.log.remark(name, "it is encrypted at the source, but its existing copy is not")
         }
         return true

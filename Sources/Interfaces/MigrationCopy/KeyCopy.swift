@@ -24,13 +24,15 @@ struct KeyCopy {
     /// Here: oldest first.
     let present: [SourceVersion]
     let isVersioned: Bool
+    private let progress: KeyProgress?
     /// The ETags that several versions have on one side, each with the times that several of those have.
     private(set) var twins: [EntityTag: Set<UInt64>] = [:]
 
     init(
         run: BucketCopy, destination: Destination, clock: SourceClock, history: [SourceVersion], present: [SourceVersion],
-        isVersioned: Bool
+        isVersioned: Bool, progress: KeyProgress? = nil
     ) {
+        self.progress = progress
         (self.run, self.destination, self.isVersioned) = (run, destination, isVersioned)
         (self.clock, self.history, self.present) = (clock, history, present)
         for side in [history, present] {
@@ -46,9 +48,11 @@ struct KeyCopy {
     var name: String { "\(destination.bucket)/\(key)" }
     var controls: Destination.Controls { destination.controls }
 
-    func perform() async throws {
+    /// - Returns: the versions here that belong to none of the source's.
+    @discardableResult
+    func perform() async throws -> [SourceVersion] {
         let match = if let match = try await matchAfterExpiry() { match } else { try await matchFromStart() }
-        do { try await addMissing(of: match) } catch {
+        do { try await run.options.isDryRun ? plan(match) : addMissing(of: match) } catch {
             // The copies that are here need their locks all the same.
             if controls.copiesLocks { try? await updateLocks(of: match, isComplete: false) }
             throw error
@@ -66,9 +70,33 @@ struct KeyCopy {
             $0.present += match.pairs.count
             $0.expired += match.expired.count
         }
+        run.log.countInBucket { $0.present += Tally(match.pairs.map(\.theirs)) }
+        let paired = Set(match.pairs.map(\.ours))
+        return present.filter { !paired.contains($0) }
+    }
+
+    private func plan(_ match: Match) async throws {
+        if match.missing.isEmpty { return }
+        try await requireRoom(for: match.missing)
+        if match.overwrites { run.log.plan(name, "replace") }
+        for version in match.missing { count(version, of: match) }
+        run.log.count { $0.bytes += Tally(match.missing).bytes }
+    }
+
+    private func count(_ version: SourceVersion, of match: Match) {
+        run.log.count { $0.copied += 1 }
+        run.log.countInBucket { if match.overwrites { $0.replaced += Tally([version]) } else { $0.added += Tally([version]) } }
+    }
+
+    /// Before the first version is copied, so that a refusal does not leave an older one current.
+    private func requireRoom(for versions: ArraySlice<SourceVersion>) async throws {
+        for version in versions where destination.mayRefuse && !version.isDeleteMarker {
+            try destination.requireRoom(for: try await SourceObject(run.source, bucket: destination.bucket, listed: version))
+        }
     }
 
     private func addMissing(of match: Match) async throws {
+        if match.missing.count > 1 { try await requireRoom(for: match.missing) }
         // Older versions may cover the current one only if the newest can follow them.
         if match.overwrites, match.missing.count > 1, let newest = history.last, !newest.isDeleteMarker {
             let object = try await original(newest)
@@ -83,10 +111,14 @@ struct KeyCopy {
                 var object = try await SourceObject(run.source, bucket: destination.bucket, listed: version)
                 if controls.copiesLocks { try await object.requireVisibleLock() }
                 if !match.keepsTimes { object.keptMilliseconds = nil }
-                if try await !copy(object, to: target) { log.count { $0.unchecked += 1 } }
+                try destination.requireRoom(for: object)
+                let isChecked = try await copy(object, to: target)
+                try await destination.requireEncryption(of: object, key: key, answer: await target.lastAnswer)
+                try await destination.completeLock(of: object, key: key, answer: await target.lastAnswer)
+                if !isChecked { log.count { $0.unchecked += 1 } }
             }
-            await destination.journal.note(copyOf: version, answer: await target.lastAnswer)
-            log.count { $0.copied += 1 }
+            if destination.isOurs { await destination.journal.note(copyOf: version, answer: await target.lastAnswer) }
+            count(version, of: match)
         }
         for version in match.missing {
             do { try await add(version) } catch {
@@ -105,13 +137,28 @@ struct KeyCopy {
                 if version != theirs { throw error }
             }
         }
+        if history.count > 1, let newest = match.missing.last {
+            try await destination.requireCurrent(newest, answer: await target.lastAnswer)
+        }
     }
 
     private func copy(_ object: SourceObject, to target: EndpointTarget) async throws -> Bool {
-        let progress: @Sendable (Int) -> Void = { [log = run.log] count in log.count { $0.bytes += UInt64(count) } }
+        let progress: @Sendable (Int) -> Void = { [log = run.log, key = self.progress] count in
+            log.count { $0.bytes += UInt64(count) }
+            key?.add(byteCount: count)
+        }
+        let sentMD5 = destination.needsMD5(object)
         // Permissions may differ from key to key.
         do { return try await object.copy(to: target, progress: progress) } catch let error as MigrationError {
-            guard destination.stopKeepingTimes(after: error) else { throw error }
+            if !destination.isOurs, destination.encryption(for: object) != nil, [400, 501].contains(error.status),
+                !error.isTransient
+            {
+                throw MigrationError(
+                    "\(error) (if the destination cannot encrypt it like the source, see --without encryption)")
+            }
+            guard destination.stopKeepingTimes(after: error) || !sentMD5 && destination.startSendingMD5(after: error) else {
+                throw error
+            }
             return try await object.copy(to: target, progress: progress)
         }
     }

@@ -4,6 +4,7 @@ import NIOHTTP1
 import S3Requests
 
 /// Deals with what earlier runs copied and the source has deleted since: it is removed, or else the run fails and names it.
+/// Another maker's store has no record of the copies, so nothing is removed there.
 struct Leftovers {
     /// The versions that the source lists for a key, ready to be asked.
     private struct Listed {
@@ -15,20 +16,22 @@ struct Leftovers {
 
         private(set) var ids: Set<String> = []
         private var contents: Set<Content> = []
+        /// Whether a copy may have the time of its original.
+        private let comparesTimes: Bool
+
+        init(comparesTimes: Bool) { self.comparesTimes = comparesTimes }
 
         mutating func add(_ versions: [SourceVersion]) {
             ids.formUnion(versions.map { $0.id ?? "null" })
-            contents.formUnion(versions.filter { !$0.isDeleteMarker }.flatMap(Self.signs(of:)))
+            contents.formUnion(versions.filter { !$0.isDeleteMarker }.flatMap(signs(of:)))
         }
 
-        func hasContent(of ours: SourceVersion) -> Bool { !contents.isDisjoint(with: Self.signs(of: ours)) }
+        func hasContent(of ours: SourceVersion) -> Bool { !contents.isDisjoint(with: signs(of: ours)) }
 
         /// With SSE-KMS a copy has another ETag, and only its time is the original's.
-        private static func signs(of version: SourceVersion) -> [Content] {
-            [
-                Content(size: version.size, etag: version.etag),
-                Content(size: version.size, second: version.modifiedMilliseconds / 1000),
-            ]
+        private func signs(of version: SourceVersion) -> [Content] {
+            [Content(size: version.size, etag: version.etag)]
+                + (comparesTimes ? [Content(size: version.size, second: version.modifiedMilliseconds / 1000)] : [])
         }
     }
 
@@ -45,23 +48,26 @@ struct Leftovers {
     /// - Parameters:
     ///   - present: the versions of one key here, oldest first.
     ///   - history: those that the source's listing has.
-    /// - Returns: whether it may have removed some.
-    func sweep(_ present: [SourceVersion], against history: [SourceVersion]) async throws -> Bool {
+    /// - Returns: the versions that stay.
+    func sweep(_ present: [SourceVersion], against history: [SourceVersion]) async throws -> [SourceVersion] {
         guard let key = present.first?.key, history.isEmpty || isVersioned && !Self.begins(history, with: present) else {
-            return false
+            return present
         }
         let name = "\(bucket)/\(key)"
         if run.options.keepsExtra {
             if history.isEmpty { run.log.remark(name, "it exists only here and is kept") }
-            return false
+            return present
         }
-        do { return try await sweep(key, present, history) } catch let error as MigrationError where !error.isTransient {
+        do {
+            guard let removed = try await sweep(key, present, history) else { return present }
+            if run.options.isDryRun { return present.filter { !removed.contains($0) } }
+        } catch let error as MigrationError where !error.isTransient {
             // The source's other versions are copied all the same.
             run.log.fail(
                 name,
                 "it is here, but the source does not list it\(history.isEmpty ? "" : " with all these versions"): \(error)")
-            return true
         }
+        return history.isEmpty ? [] : try await destination.history(of: key)
     }
 
     private static func begins(_ history: [SourceVersion], with present: [SourceVersion]) -> Bool {
@@ -72,12 +78,16 @@ struct Leftovers {
             }
     }
 
-    private func sweep(_ key: ObjectKey, _ present: [SourceVersion], _ history: [SourceVersion]) async throws -> Bool {
-        var listed = Listed()
+    /// - Returns: the versions that it has removed; nil if it has not tried to.
+    private func sweep(_ key: ObjectKey, _ present: [SourceVersion], _ history: [SourceVersion]) async throws
+        -> Set<SourceVersion>?
+    {
+        let isOurs = run.maker == .ours
+        var listed = Listed(comparesTimes: isOurs)
         listed.add(history)
         var (copies, unrecorded, hasOwn) = ([Copy](), [SourceVersion](), false)
         for ours in present {
-            let revision = ours.isDeleteMarker ? nil : try await run.revision(of: ours, in: bucket)
+            let revision = ours.isDeleteMarker || !isOurs ? nil : try await run.revision(of: ours, in: bucket)
             if ours.isDeleteMarker || revision != nil,
                 let entry = try await destination.journal.entry(for: ours, revision: revision)
             {
@@ -92,14 +102,14 @@ struct Leftovers {
         }
         let name = "\(bucket)/\(key)"
         if hasOwn, history.isEmpty { run.log.remark(name, "it was written here, and is kept") }
-        if copies.isEmpty, unrecorded.isEmpty { return false }
+        if copies.isEmpty, unrecorded.isEmpty { return nil }
 
         // One listing is no evidence. A second one and a request for the very version must agree with it.
-        let again = isVersioned ? try await run.source.history(of: key, in: bucket) : []
+        let again = isVersioned ? destination.keepable(try await run.source.history(of: key, in: bucket)) : []
         if history.isEmpty {
-            if !again.isEmpty { return false }
-            if !isVersioned, try await run.source.lists(key, in: bucket) { return false }
-            if try await SourceObject.find(run.source, bucket: bucket, key: key) != nil { return false }
+            if !again.isEmpty { return nil }
+            if !isVersioned, try await run.source.lists(key, in: bucket) { return nil }
+            if try await SourceObject.find(run.source, bucket: bucket, key: key) != nil { return nil }
         }
         listed.add(again)
         unrecorded.removeAll { listed.hasContent(of: $0) }
@@ -112,19 +122,24 @@ struct Leftovers {
         var reason: String? = gone.isEmpty || run.options.overwrites ? nil : "a run with --overwrite removes the copy"
         if !gone.isEmpty, !trustsSource { reason = "the copy is kept while MinIO's statistics count keys" }
         let removes = reason == nil && !gone.isEmpty
+        var removed = Set<SourceVersion>()
         for copy in removes ? gone : [] {
             // Removing a delete marker must not uncover what has to stay.
             if copy.ours.isDeleteMarker, hasOwn || !unrecorded.isEmpty || reason != nil { continue }
-            do { try await remove(copy) } catch let error as MigrationError where !error.isTransient {
+            do {
+                try await remove(copy)
+                removed.insert(copy.ours)
+            } catch let error as MigrationError where !error.isTransient {
                 reason = "the copy cannot be removed: \(error)"
             }
         }
         if let ours = unrecorded.last {
             let version = isVersioned ? " (version \(ours.id ?? "null"))" : ""
-            reason = "the object here\(version) is not on record as an unchanged copy: delete it yourself, or see --keep-extra"
+            let doubt = isOurs ? "is not on record as an unchanged copy" : "is kept, like everything in another maker's store"
+            reason = "the object here\(version) \(doubt): delete it yourself, or see --keep-extra"
         }
         if let reason { run.log.fail(name, "\(history.isEmpty ? "it" : "a version") is gone from the source, and \(reason)") }
-        return removes
+        return removes ? removed : nil
     }
 
     private func lacks(version: String, of key: ObjectKey) async throws -> Bool {
@@ -140,11 +155,20 @@ struct Leftovers {
     /// The server refuses if the version is locked.
     private func remove(_ copy: Copy) async throws {
         let revision = copy.ours.isDeleteMarker ? 0 : copy.entry.revision
-        try await destination.client.send(
+        if run.options.isDryRun {
+            if destination.controls.hasLock, !copy.ours.isDeleteMarker,
+                try await SourceObject(run.target, bucket: bucket, listed: copy.ours).isLocked
+            {
+                throw MigrationError("it is locked")
+            }
+            run.log.plan("\(bucket)/\(copy.ours.key)", "remove" + (isVersioned ? " version \(copy.ours.id ?? "null")" : ""))
+        }
+        try await run.change(
             .init(
                 method: .DELETE, bucket: bucket, key: copy.ours.key, query: ["versionId": copy.ours.id],
                 headers: ["x-rustfs-if-revision": "\(revision)"]))
         run.log.count { $0.removed += 1 }
+        run.log.countInBucket { $0.removed += Tally([copy.ours]) }
     }
 }
 
@@ -166,9 +190,9 @@ extension BucketCopy {
 
     /// Names the buckets that the source does not list. None is deleted, because it may have gained more than objects here.
     func reportExtraBuckets(_ buckets: [String], _ journals: JournalBuckets) async {
-        for bucket in buckets where !JournalBuckets.isOne(bucket) && !bucket.hasPrefix(KeyNote.bucketPrefix) {
+        for bucket in buckets where !Self.isInternal(bucket) {
             await log.attempt(bucket) {
-                guard !options.keepsExtra, try await mayBeCopy(bucket, journals) else {
+                guard !options.keepsExtra, maker == .ours, try await mayBeCopy(bucket, journals) else {
                     return log.remark(bucket, "the source does not list this bucket, which is kept")
                 }
                 do { try await source.send(.init(method: .HEAD, bucket: bucket)) } catch let error as MigrationError {

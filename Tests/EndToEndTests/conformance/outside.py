@@ -1,5 +1,6 @@
 """`python -m conformance.outside STORE ARG…` runs pytest with that outside store in place of Ceph. Started by script/conformance."""
 
+import base64
 import os
 import pathlib
 import subprocess
@@ -14,9 +15,14 @@ class RoomySeaweedFS(SeaweedFS):
     volumes_max = 1000
 
 
+class EncryptingMinIO(MinIO):
+    def environment(self, member):
+        return super().environment(member) | {"MINIO_KMS_SECRET_KEY": "test:" + base64.b64encode(bytes(range(32))).decode()}
+
+
 def main(name, *arguments):
     print(f"== Bodies in {name}", flush=True)
-    kind = {"seaweedfs": RoomySeaweedFS, "garage": Garage, "minio": MinIO}[name]
+    kind = {"seaweedfs": RoomySeaweedFS, "garage": Garage, "minio": EncryptingMinIO}[name]
     with kind(pathlib.Path(tempfile.mkdtemp(prefix=f"rustfs-{name}-"))) as store:
         environment = os.environ | {"RUSTFS_TEST_STORE": f"http://{ACCESS_KEY}:{SECRET_KEY}@127.0.0.1:{store.s3_ports[0]}#{name}"}
         # After an interruption, this waits until pytest has stopped its servers.

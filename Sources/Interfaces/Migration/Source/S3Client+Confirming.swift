@@ -10,10 +10,6 @@ package func confirmed<Value: Equatable>(_ ask: () async throws -> Value) async 
 /// Whatever a migration leaves behind is lost with the source, so one answer that something is absent is never enough. An overloaded
 /// MinIO, for example, answers a listing with 200 and no keys.
 extension S3Client {
-    package func confirmedSetting(_ name: String, of bucket: String) async throws -> [UInt8]? {
-        try await confirmed { try await setting(name, of: bucket) }
-    }
-
     /// Whether a listing has an object of exactly this key.
     package func lists(_ key: ObjectKey, in bucket: String) async throws -> Bool {
         // Asked for one key, MinIO looks the prefix up as an object, and repeats it.

@@ -9,16 +9,16 @@ import SavedFiles
 
 struct Migrate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Copy buckets and users from MinIO or another S3 server.",
+        abstract: "Copy buckets and users from MinIO or another S3 server, or buckets to one.",
         discussion: """
             Credentials come from the environment: RUSTFS_FROM_ACCESS_KEY and RUSTFS_FROM_SECRET_KEY for the source, \
-            RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY for this service. Temporary keys also need RUSTFS_FROM_SESSION_TOKEN or \
+            RUSTFS_ACCESS_KEY and RUSTFS_SECRET_KEY for the destination. Temporary keys also need RUSTFS_FROM_SESSION_TOKEN or \
             RUSTFS_SESSION_TOKEN. Append _FILE to a name to read the value from a file, which you can replace during the run.
 
             The source is never modified. You can stop the command at any time; the next run copies what is missing. The exit \
             code is 1 if something was not copied or is still here although the source has deleted it, and 3 if everything was \
-            copied but a policy grants fewer rights than in MinIO. Runs record their copies in a bucket named rustfs-migrate-…, \
-            which you delete at the end. docs/reference/migrate.md describes the steps.
+            copied but a policy grants fewer rights than at the source. Runs into this service record their copies in a bucket \
+            named rustfs-migrate-…, which you delete at the end. docs/reference/migrate.md describes the steps.
             """)
 
     /// Not 1, because running the command again does not change it.
@@ -27,11 +27,23 @@ struct Migrate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("S3 endpoint of the source.", valueName: "url"))
     var from: String?
 
-    @Option(help: ArgumentHelp("S3 endpoint of this service.", valueName: "url"))
+    @Option(help: ArgumentHelp("S3 endpoint of the destination.", valueName: "url"))
     var to = "http://127.0.0.1:9000"
 
     @Option(help: ArgumentHelp("Copy only this bucket. May be repeated. (default: all)", valueName: "name"))
     var bucket: [String] = []
+
+    @Option(help: ArgumentHelp("Copy only the keys that begin with this, and leave all others alone.", valueName: "text"))
+    var prefix: String?
+
+    @Flag(help: "Write nothing, and show what a run would copy, replace and remove.")
+    var dryRun = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Copy to another maker's store without versions, locks, tags or encryption. May be repeated.", valueName: "feature")
+    )
+    var without: [String] = []
 
     @Option(
         help: ArgumentHelp(
@@ -85,7 +97,7 @@ struct Migrate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Region of the source.", valueName: "name"))
     var fromRegion = "us-east-1"
 
-    @Option(help: ArgumentHelp("Region of this service.", valueName: "name"))
+    @Option(help: ArgumentHelp("Region of the destination.", valueName: "name"))
     var region = "us-east-1"
 
     @Option(help: ArgumentHelp("CA certificates for the source (PEM). (default: the system's)", valueName: "file"))
@@ -97,7 +109,7 @@ struct Migrate: AsyncParsableCommand {
     @Flag(help: "Allow TLS 1.0 and 1.1 for the source. They are not safe.")
     var fromLegacyTls = false
 
-    @Option(help: ArgumentHelp("CA certificates for this service (PEM). (default: the system's)", valueName: "file"))
+    @Option(help: ArgumentHelp("CA certificates for the destination (PEM). (default: the system's)", valueName: "file"))
     var caCert: String?
 
     @Option(help: ArgumentHelp("Output format: table or json.", valueName: "format"))
@@ -108,8 +120,17 @@ struct Migrate: AsyncParsableCommand {
             guard from == nil, !bucket.isEmpty else {
                 throw ValidationError("--end-read-through needs --bucket, and takes no --from.")
             }
+            guard prefix == nil, !dryRun else {
+                throw ValidationError(
+                    "--end-read-through ends whole buckets at once, and takes neither --prefix nor --dry-run.")
+            }
         } else if from == nil {
             throw ValidationError("Missing expected argument '--from <url>'")
+        }
+        // An unset variable in a script must not widen the run to the whole bucket.
+        guard (1...1024).contains(prefix?.utf8.count ?? 1) else { throw ValidationError("--prefix must have 1 to 1024 bytes.") }
+        guard without.allSatisfy({ StoreFeature(rawValue: $0) != nil }) else {
+            throw ValidationError("--without must be versions, locks, tags or encryption.")
         }
         guard (1...64).contains(parallel) else { throw ValidationError("--parallel must be between 1 and 64.") }
         guard minioIam == nil || fromIam == nil else { throw ValidationError("Specify --minio-iam or --from-iam, not both.") }
@@ -119,11 +140,11 @@ struct Migrate: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let log = MigrationLog { line in
+        let log = MigrationLog(isDryRun: dryRun) { line in
             Console.redraw("")
             Console.warn(Self.printable(line))
         }
-        let progress = Task { await Self.showProgress(log) }
+        let progress = Task { await MigrationText.showProgress(log) }
         let outcome = await Task { try await copy(log) }.result
         progress.cancel()
         await progress.value
@@ -132,8 +153,9 @@ struct Migrate: AsyncParsableCommand {
         switch output {
         case .json: Console.write(bytes: AdminJSON.encode(report))
         case .table where endReadThrough: Console.write("Every node now serves \(bucket.joined(separator: ", ")).")
+        case .table where dryRun: for line in MigrationText.plan(report) { Console.write(line) }
         case .table:
-            Console.write(Self.summary(report))
+            Console.write(MigrationText.summary(report))
             if report.unchecked > 0 {
                 Console.write(
                     "The source has no checksum for \(report.unchecked) of them. Run again with --verify to compare them.")
@@ -146,6 +168,8 @@ struct Migrate: AsyncParsableCommand {
     private func copy(_ log: MigrationLog) async throws {
         guard let from else {
             let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+            // The key need not be allowed to list buckets.
+            guard (try? await target.maker()) ?? .ours == .ours else { throw needsOurs("--end-read-through") }
             for name in bucket { try await BucketCopy.endReadThrough(of: name, at: target) }
             return
         }
@@ -161,6 +185,12 @@ struct Migrate: AsyncParsableCommand {
         do { unlistedKeys = try unlisted.map { try UnlistedKeys(file: $0) } } catch {
             throw AdminFailure.unreadableFile("\(error)")
         }
+        let maker = try await target.maker()
+        if maker == .ours, !without.isEmpty {
+            throw AdminFailure.usage(
+                "--without is for another maker's store, but \(to) is this service, which keeps everything.")
+        }
+        if maker != .ours, minioIam != nil || fromIam != nil { throw needsOurs("Copying users") }
         let signing: Identities.Signing = { [to, region, caCert] access, secret in
             try await S3Client(
                 ServiceURL(s3Endpoint: to), region: region, accessKey: access, secretKey: secret, authorityFile: caCert)
@@ -171,12 +201,13 @@ struct Migrate: AsyncParsableCommand {
             do { identities = try Identities(minIOExport: minioIam, log: log) } catch {
                 throw AdminFailure.unreadableFile("\(error)")
             }
-            try await identities.copy(to: target, keepsExtra: keepExtra, signing: signing, log: log)
+            try await identities.copy(to: target, keepsExtra: keepExtra, isDryRun: dryRun, signing: signing, log: log)
         } else if let fromIam {
             // IAM has no regions, and is signed for this one.
             let iam = try await Self.client(
                 "--from-iam", fromIam, keys: "RUSTFS_FROM", region: "us-east-1", authority: fromCaCert, policy: policy)
-            try await Identities(at: iam, log: log).copy(to: target, keepsExtra: keepExtra, signing: signing, log: log)
+            try await Identities(at: iam, log: log).copy(
+                to: target, keepsExtra: keepExtra, isDryRun: dryRun, signing: signing, log: log)
         }
         var options = BucketCopy.Options()
         options.unlisted = unlistedKeys
@@ -184,7 +215,19 @@ struct Migrate: AsyncParsableCommand {
         (options.overwrites, options.comparesBytes) = (overwrite, verify)
         (options.keepsExtra, options.sourceName) = (keepExtra, try ServiceURL(s3Endpoint: from).name)
         options.policyDialect = fromPolicies.flatMap { PolicyDialect(rawValue: $0) } ?? (minioIam == nil ? nil : .minio)
-        try await BucketCopy(from: source, to: target, options: options, log: log).run(buckets: bucket)
+        (options.prefix, options.isDryRun, options.region) = (prefix ?? "", dryRun, region)
+        options.omitted = Set(without.compactMap { StoreFeature(rawValue: $0) })
+        // Only versions can be locked.
+        if options.omitted.contains(.versions) { options.omitted.insert(.locks) }
+        options.countingDelay = MigrationText.countingDelay
+        var seen = Set<String>()
+        try await BucketCopy.run(
+            buckets: bucket.filter { seen.insert($0).inserted }, from: source, to: target, of: maker, options: options, log: log
+        )
+    }
+
+    private func needsOurs(_ what: String) -> AdminFailure {
+        .usage("\(what) needs this service as the destination, but \(to) answers like another maker's store.")
     }
 
     private static func client(
@@ -230,28 +273,5 @@ struct Migrate: AsyncParsableCommand {
     /// Keys and messages of the source must not steer the terminal.
     private static func printable(_ text: String) -> String {
         text.unicodeScalars.map { $0.properties.generalCategory == .control ? $0.escaped(asASCII: true) : String($0) }.joined()
-    }
-
-    private static func summary(_ report: MigrationReport) -> String {
-        let counts = [
-            ("buckets", report.buckets), ("users", report.users), ("copied", report.copied), ("already here", report.present),
-            ("expired", report.expired), ("removed", report.removed), ("settled", report.settled),
-            ("lost rights", report.lostRights.count),
-        ]
-        return counts.filter { $1 > 0 }.map { "\($0) \($1), " }.joined() + "not taken \(report.failed)"
-            + (report.bytes > 0 ? ", \(Amount.bytes(report.bytes))" : "")
-    }
-
-    /// Until it is cancelled. Without a terminal it is a line for a log now and then.
-    private static func showProgress(_ log: MigrationLog) async {
-        let seconds: UInt64 = Console.showsProgress ? 1 : 30
-        var before: UInt64 = 0
-        while (try? await Task.sleep(for: .seconds(seconds))) != nil {
-            let report = log.report
-            let line = summary(report) + (report.bytes > 0 ? ", \(Amount.bytes((report.bytes - before) / seconds))/s" : "")
-            before = report.bytes
-            if Console.showsProgress { Console.redraw(line) } else { Console.warn(line) }
-        }
-        Console.redraw("")
     }
 }
