@@ -1,6 +1,8 @@
 import Authorization
 package import MetadataState
+import NIOCore
 package import NIOHTTP1
+import S3API
 package import S3Requests
 import SharedOperations
 import TextFormats
@@ -120,6 +122,9 @@ package actor EndpointTarget: CopyTarget {
         }
         (newest, lastAnswer) = (etag, answer)
         await destination.finish(object, key: key, answer: answer)
+        // Ceph 16 damages the tags that come with the start of an upload.
+        guard !destination.isOurs, try await destination.headers(for: object)["x-amz-tagging"] != nil else { return }
+        try await client.setTags(object.attributes().tags, of: key, version: answer.first(name: "x-amz-version-id"), in: bucket)
     }
 
     package func abort(_ upload: String) async {
@@ -132,6 +137,25 @@ package actor EndpointTarget: CopyTarget {
         guard let crc = await bytes.crc64, answer.first(name: crc.algorithm.headerName) == Base64.encode(crc.digest) else {
             throw MigrationError.mismatch
         }
+    }
+}
+
+extension S3Client {
+    package func setTags(_ tags: [ResourceTag], of key: ObjectKey, version: String?, in bucket: String) async throws {
+        var request = Request(method: .DELETE, bucket: bucket, key: key, query: ["tagging": "", "versionId": version])
+        if !tags.isEmpty {
+            var document = XMLWriter(root: "Tagging")
+            document.open("TagSet")
+            for tag in tags {
+                document.open("Tag")
+                document.element("Key", tag.key)
+                document.element("Value", tag.value)
+                document.close("Tag")
+            }
+            document.close("TagSet")
+            (request.method, request.body) = (.PUT, Array(document.finish(root: "Tagging").readableBytesView))
+        }
+        try await retrying(with: backoff) { [request] in _ = try await send(request) }
     }
 }
 
