@@ -141,7 +141,7 @@ let package = Package(
             "Sources/Interfaces/AdminAPI",
             [
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
-                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
+                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Mirroring",
                 "PromotionCore", "Raft", "ReplicaCore", "Replication", "RequestLog", "S3API", "ServerSettings",
                 "SharedOperations",
                 "TLSCertificates", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",

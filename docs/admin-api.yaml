@@ -750,6 +750,27 @@ paths:
       responses:
         "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Workers" } } } }
         default: { $ref: "#/components/responses/Error" }
+  /mirrors:
+    get:
+      summary: List the mirrors, with the leader's figures
+      responses:
+        "200": { description: The result, content: { application/json: { schema: { $ref: "#/components/schemas/Mirrors" } } } }
+        default: { $ref: "#/components/responses/Error" }
+  /mirrors/{id}/compare:
+    post:
+      summary: Compare about 1,000 keys of a mirror's bucket with their copies
+      description: |
+        Nothing is changed. To continue, send the response's `next` as `after`, until a response has no `next`. If keys differ,
+        the node waits up to 10 seconds for the mirror to catch up, and compares them again. A request takes long if it has to
+        read large objects. `409 ComparisonFailed` means that one of the two sides cannot be read.
+      parameters:
+        - { name: id, in: path, required: true, description: The name of the mirror., schema: { type: string } }
+      requestBody:
+        required: true
+        content: { application/json: { schema: { type: object, additionalProperties: false, properties: { after: { type: string } } } } }
+      responses:
+        "200": { description: The findings in this part of the bucket, content: { application/json: { schema: { $ref: "#/components/schemas/MirrorComparison" } } } }
+        default: { $ref: "#/components/responses/Error" }
   /tenants:
     get:
       summary: List weights, and the tenants' requests on this node
@@ -1456,6 +1477,7 @@ components:
             - BodyTooLarge
             - Busy
             - ChangesExpired
+            - ComparisonFailed
             - CredentialsRequired
             - CredentialsUnavailable
             - CrossSiteRequest
@@ -1483,6 +1505,7 @@ components:
             - NoSuchClaim
             - NoSuchLease
             - NoSuchLifecycleRule
+            - NoSuchMirror
             - NoSuchNode
             - NoSuchStore
             - NodeStopped
@@ -1615,6 +1638,10 @@ components:
         restore: { $ref: "#/components/schemas/Restore" }
         lifecycle: { $ref: "#/components/schemas/Lifecycle" }
         outside: { $ref: "#/components/schemas/Outside" }
+        mirrors:
+          type: array
+          description: Absent on a node without mirrors. The figures are the leader's, up to a second old. In a diagnosis they are the node's own.
+          items: { $ref: "#/components/schemas/Mirror" }
         coordination: { $ref: "#/components/schemas/Coordination" }
         quotas_near_limit: { type: array, items: { $ref: "#/components/schemas/Quota" }, description: Up to 100 quotas that are at least 90% used. }
         last_backup:
@@ -2045,6 +2072,73 @@ components:
         last_success_age_ms: { type: integer }
         last_error: { type: string, description: "Kept after the worker recovers." }
         last_error_age_ms: { type: integer }
+    Mirrors:
+      type: object
+      required: [mirrors]
+      additionalProperties: false
+      properties:
+        mirrors: { type: array, items: { $ref: "#/components/schemas/Mirror" } }
+    Mirror:
+      type: object
+      description: The counts begin when the node starts. Only administrators get `route`, `last_error` and the items of `skipped`.
+      required: [name, state, copied, copied_bytes, deleted, failures, skipped_count, skipped, compared]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        state:
+          type: string
+          enum: [following, comparing, failing, stopped, standby]
+          description: "`stopped`: the leader's configuration lacks the mirror. `standby`: this node does not copy, and has no figures from one that does."
+        route:
+          type: object
+          required: [bucket, prefix, url, to_bucket, copy_deletions]
+          additionalProperties: false
+          properties:
+            bucket: { type: string }
+            prefix: { type: string }
+            url: { type: string }
+            to_bucket: { type: string }
+            copy_deletions: { type: boolean }
+        lag_ms: { type: integer, description: "For how long the copy has lacked a change, apart from skipped keys. Absent in the states `stopped` and `standby`." }
+        copied: { type: integer, description: Objects and versions. }
+        copied_bytes: { type: integer }
+        deleted: { type: integer }
+        failures: { type: integer }
+        last_error: { type: string, description: Kept after the mirror recovers. }
+        last_error_age_ms: { type: integer }
+        skipped_count: { type: integer, description: "Keys that cannot be copied, or not whole." }
+        skipped:
+          type: array
+          description: Up to 100 of them. Empty in a diagnosis.
+          items:
+            type: object
+            required: [key, reason]
+            additionalProperties: false
+            properties:
+              key: { type: string }
+              reason: { type: string }
+        compared: { type: integer, description: "The keys that the mirror's own comparison has passed so far, or passed last time." }
+        last_comparison_age_ms: { type: integer }
+        extra: { type: integer, description: The objects that only the target had in that comparison. }
+    MirrorComparison:
+      type: object
+      required: [compared, differences, changing, settled]
+      additionalProperties: false
+      properties:
+        compared: { type: integer, description: Keys of this cluster's bucket. }
+        differences:
+          type: array
+          items:
+            type: object
+            required: [key, kind]
+            additionalProperties: false
+            properties:
+              key: { type: string }
+              kind: { type: string, enum: [missing, content, metadata, tags, versions, deleted, skipped, extra] }
+              reason: { type: string, description: Why the key cannot be copied. }
+        changing: { type: integer, description: Keys that were written while they were compared. They are not among the differences. }
+        settled: { type: boolean, description: "False if the mirror did not catch up, so that some differences may still be on their way." }
+        next: { type: string }
     Tenants:
       type: object
       required: [default_weight, tenants]

@@ -28,7 +28,7 @@ struct CredentialTests {
         (.POST, "/autopilot/resume", "{}"), (.POST, "/autopilot/off", "{}"), (.GET, "/autopilot/tokens", nil),
         (.POST, "/autopilot/tokens", "{}"), (.DELETE, "/autopilot/tokens/3", nil), (.GET, "/sites", nil),
         (.POST, "/sites/switch", "{}"), (.POST, "/sites/promote", "{}"), (.GET, "/sites/lost", nil), (.GET, "/tenants", nil),
-        (.GET, "/workers", nil), (.GET, "/diagnosis", nil),
+        (.GET, "/workers", nil), (.GET, "/diagnosis", nil), (.GET, "/mirrors", nil), (.POST, "/mirrors/m/compare", "{}"),
         (.POST, "/tenants", "{}"), (.POST, "/metadata/nodes/3/drain", "{}"), (.DELETE, "/metadata/nodes/3/drain", nil),
     ]
 

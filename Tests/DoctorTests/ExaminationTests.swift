@@ -68,6 +68,59 @@ struct ExaminationTests {
         }
     }
 
+    @Test("A mirror that fails, lags, skips keys or is not on every node has a finding")
+    func mirrors() throws {
+        func expect(_ expected: String, _ change: (inout [Report]) -> Void) throws {
+            let found = try findings { reports in
+                for index in 0..<3 {
+                    reports[index].status.mirrors = [MirrorDocument(name: "far", state: index == 0 ? .following : .standby)]
+                    reports[index].settings = ["mirrors[far].name": "far", "mirrors[far].to_bucket": "copy"]
+                }
+                change(&reports)
+            }
+            #expect(found == expected)
+        }
+        func remove(from report: inout Report) { (report.status.mirrors, report.settings) = (nil, [:]) }
+        func fail(_ report: inout Report, worker: String) {
+            report.status.mirrors?[0].state = .failing
+            report.workers = [WorkerDocument(name: worker, state: "failing")]
+        }
+        try expect("") { $0[0].status.mirrors?[0].lagMs = 300_000 }
+        try expect("warning mirrors [1]") { $0[0].status.mirrors?[0].lagMs = 300_001 }
+        try expect("warning mirrors [1]") { $0[0].status.mirrors?[0].skippedCount = 1 }
+        try expect("") { $0[0].status.mirrors?[0].lastError = "it has recovered since" }
+        try expect("warning mirrors [1]") { fail(&$0[0], worker: "mirrors/far") }
+        try expect("warning mirrors [1]; warning workers [1]") { fail(&$0[0], worker: "lifecycle") }
+        try expect("failure mirrors [1]") { reports in
+            fail(&reports[0], worker: "mirror-comparisons/far")
+            reports[0].status.mirrors?[0].lagMs = 300_001
+        }
+        try expect("failure mirrors [1]") { remove(from: &$0[0]) }
+        try expect("warning mirrors [3]") { remove(from: &$0[2]) }
+        try expect("") { reports in
+            remove(from: &reports[2])
+            reports[2].status.nodes[2].duty = .reader
+        }
+        for key in ["bucket", "prefix", "url", "to_bucket", "copy_deletions"] {
+            try expect("warning settings []") { $0[1].settings["mirrors[far].\(key)"] = "other" }
+        }
+    }
+
+    @Test("Only a cluster with a mirror has that check, and a diagnosis names none of its keys")
+    func mirrorsInReports() throws {
+        var reports = try cluster()
+        func hasCheck() -> Bool {
+            Examination(status: reports[0].status, reports: reports, period: 0...0).checks.contains(.mirrors)
+        }
+        #expect(!hasCheck())
+        var mirror = MirrorDocument(name: "far", state: .following)
+        (mirror.skippedCount, mirror.skipped) = (1, [.init(key: "salaries", reason: "")])
+        reports[1].status.mirrors = [mirror]
+        #expect(hasCheck())
+        let shown = DiagnosisDocument(reports: reports).reports[1].status.mirrors?.first
+        #expect(shown?.skippedCount == 1 && shown?.skipped == [])
+    }
+
     @Test("A missing report from a member that is up points at its connections")
     func missingReport() throws {
         let reports = Array(try cluster().dropLast())

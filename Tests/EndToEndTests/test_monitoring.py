@@ -10,6 +10,7 @@ import yaml
 
 from support.admin import ask
 from support.certificates import Certificate, Mount
+from support.clients import make_client
 from support.cluster import ROOT, Cluster, free_ports, wait_until
 from support.outside import place, stores_section
 from support.rpc import Store
@@ -20,11 +21,15 @@ BUCKET = "watched"
 
 
 @pytest.fixture(scope="module")
-def cluster(workspace, make_outside):
+def cluster(workspace, make_outside, server):
+    make_client(server).create_bucket(Bucket="watched-copy")
+    mirror = (
+        f"mirrors:\n  - {{name: copy, bucket: {BUCKET}, url: '{server.s3_url}', to_bucket: watched-copy, "
+        "access_key: rustfsadmin, secret_key: rustfsadmin}\n")
     webhook = "notifications:\n  webhooks:\n    - {name: nobody, url: 'http://127.0.0.1:9/'}\n"
     authority = Certificate(workspace, "authority")
     security = {"tls": Mount(workspace / "tls", authority.issue(), authority).section("ca_file")}
-    instance = Cluster(workspace / "monitored", security=security, extra=webhook + stores_section(make_outside())).start()
+    instance = Cluster(workspace / "monitored", security=security, extra=webhook + mirror + stores_section(make_outside())).start()
     client = instance.nodes[0].client()
     assert client.request("PUT", f"/{BUCKET}").status == 200
     assert ask(instance.wait_for_leader(), "POST", "/quotas", {"bucket": BUCKET, "max_bytes": 1 << 30, "max_objects": 1000})[0] == 200

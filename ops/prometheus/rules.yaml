@@ -261,6 +261,50 @@ groups:
             The events expired before the webhook accepted them. Compare its data with a listing of the buckets.
             See docs/troubleshooting/background.md#a-webhook-is-not-accepting-events
 
+      - alert: MetadataMirrorFailing
+        expr: max by (job, mirror) (rustfs_metadata_mirror_failing{job="rustfs-metadata"}) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is failing"
+          description: >-
+            `rustfs-admin mirror status` shows the last error. The mirror catches up once you fix the cause.
+            See docs/troubleshooting/background.md#a-mirror-is-failing-or-behind
+
+      - alert: MetadataMirrorBehind
+        expr: max by (job, mirror) (rustfs_metadata_mirror_lag_seconds{job="rustfs-metadata"}) > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind"
+          description: >-
+            The copy lacks recent changes, or the first copy has not finished. Run `rustfs-admin mirror status`.
+            See docs/troubleshooting/background.md#a-mirror-is-failing-or-behind
+
+      - alert: MetadataMirrorStopped
+        expr: max by (job, mirror) (rustfs_metadata_mirror_active{job="rustfs-metadata"}) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No node is copying for the mirror {{ $labels.mirror }}"
+          description: >-
+            Only the leader copies. Check that there is one, and that its configuration has this mirror.
+            See docs/troubleshooting/background.md#a-mirror-has-stopped
+
+      - alert: MetadataMirrorSkipsKeys
+        expr: max by (job, mirror) (rustfs_metadata_mirror_skipped_keys{job="rustfs-metadata"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} cannot copy {{ $value }} of its keys"
+          description: >-
+            `rustfs-admin mirror status` names them, each with its reason.
+            See docs/troubleshooting/background.md#a-mirror-skips-keys
+
       - alert: MetadataWrongKeys
         expr: >-
           sum by (job, instance) (

@@ -15,7 +15,7 @@ package struct AdminRoute: Sendable {
     }
 
     package let method: HTTPMethod
-    /// With `{id}` where the id of a node, a lease, a token or a lineage, or the name of a bucket or an outside store, stands.
+    /// With `{id}` where the id of a node, a lease, a token or a lineage, or the name of a bucket, an outside store or a mirror, stands.
     package let path: String
     /// What the audit calls it.
     let action: String
@@ -60,13 +60,14 @@ package struct AdminRoute: Sendable {
         .adoptLineage, .bucketPlace, .placeBucket,
         .defaultPlace, .placeByDefault, .autopilot, .setPlan, .pauseAutopilot, .resumeAutopilot, .deletePlan, .createToken,
         .listTokens, .revokeToken, .listSites, .switchSite, .promote, .listLost, .listTenants, .setTenant, .drain, .undrain,
-        .listWorkers, .diagnosis,
+        .listWorkers, .diagnosis, .listMirrors, .compareMirror,
     ]
 
     /// These wait for changes or for other nodes to catch up, or go through much data. They are never reported as slow.
     private static let openEnded: [AdminRoute] = [
         .changes, .verify, .addNode, .removeNode, .replaceNode, .changeAddress, .join, .drain, .switchSite, .promote,
         .rewindBucket, .previewLifecycle, .keyUsage, .rewrapKeys, .discardReleased, .checkStore, .sweepStore, .diagnosis,
+        .compareMirror,
     ]
 
     var isOpenEnded: Bool { Self.openEnded.contains { $0.action == action } }

@@ -118,7 +118,12 @@ package struct AdminService: HTTPRequestHandler {
             let ask = reads.isEmpty ? readiness : eventualReadiness
             return health("ready", or: "not ready", because: await ask().obstacle, request)
         case .status:
-            guard let status = await status() else { return error(AdminError.notInCluster, request) }
+            guard var status = await status() else { return error(AdminError.notInCluster, request) }
+            if let mirrors = await node?.mirrorSummary() {
+                // They name keys, which the metrics token does not allow to see.
+                let isAdministrator = (try? await credentials.check(request)) != nil
+                status.mirrors = isAdministrator ? mirrors : mirrors.map(\.figuresOnly)
+            }
             let shown = credentials.aliases.shown(status)
             if shown != status, await isStranger() { return json(.ok, shown, request) }
             return json(.ok, status, request)

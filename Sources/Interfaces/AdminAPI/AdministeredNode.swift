@@ -5,6 +5,7 @@ package import HTTP1Server
 package import KeyManagement
 import KeyValueStore
 import MetadataState
+package import Mirroring
 import Replication
 package import ServerSettings
 package import TLSCertificates
@@ -23,6 +24,8 @@ package struct AdministeredNode: Sendable {
     let keys: KeyManager
     let budget: HTTPBufferBudget
     let certificates: [any WatchedCertificates]
+    let mirrors: [Mirroring.Mirror]
+    let leaderMirrors = LeaderMirrors()
     let configuration: ServerConfiguration
     /// The accounts of the configuration, the root account first.
     let owners: [Owner]
@@ -33,7 +36,7 @@ package struct AdministeredNode: Sendable {
 
     package init(
         _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
-        keys: KeyManager, budget: HTTPBufferBudget, certificates: [any WatchedCertificates]
+        keys: KeyManager, budget: HTTPBufferBudget, certificates: [any WatchedCertificates], mirrors: [Mirroring.Mirror]
     ) {
         self.configuration = configuration
         self.coordinator = coordinator
@@ -42,6 +45,7 @@ package struct AdministeredNode: Sendable {
         self.keys = keys
         self.budget = budget
         self.certificates = certificates
+        self.mirrors = mirrors
         disks = DiskWatch(configuration, cluster: coordinator.engine as? ReplicatedEngine)
         owners = configuration.s3.owners
         readThrough = Set(configuration.readThrough?.buckets ?? [])

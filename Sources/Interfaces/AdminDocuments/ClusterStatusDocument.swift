@@ -222,6 +222,8 @@ package struct ClusterStatusDocument: Codable, Sendable, Equatable {
     package var certificates: [CertificateDocument]?
     package var coordination: CoordinationDocument?
     package var outside: OutsideDocument?
+    /// With the leader's figures, but in a report for the doctor with the node's own. Nil on a node without mirrors.
+    package var mirrors: [MirrorDocument]?
     package var sites: [SiteDocument]?
     /// Other clusters that were promoted from the same predecessor. Nil: none is known.
     package var rivalClusters: [String]?

@@ -20,7 +20,8 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
     /// That of the node that answers comes first. Members that did not answer have none.
     package var reports: [Report]
 
-    /// Replaces all fingerprints with numbers, because someone may have derived a key from a password.
+    /// Replaces all fingerprints with numbers, because someone may have derived a key from a password. Skipped objects are
+    /// only counted.
     package init(reports: [Report]) {
         var fingerprints: [Substring] = []
         func numbered(_ text: String) -> String {
@@ -38,6 +39,7 @@ package struct DiagnosisDocument: Codable, Sendable, Equatable {
                 report.credentials?[key] = "#\((seen[key]?.firstIndex(of: value) ?? 0) + 1)"
             }
             for (index, key) in original.keyring.enumerated() { report.keyring[index].version = numbered(key.version) }
+            for index in (original.status.mirrors ?? []).indices { report.status.mirrors?[index].skipped = [] }
             report.keyProblems = original.keyProblems.map(numbered)
             return report
         }

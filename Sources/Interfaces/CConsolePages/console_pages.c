@@ -68,6 +68,9 @@ static const console_page pages[] = {
     {"lock.js", (const unsigned char[]){
 #embed "pages/lock.js"
     , 0}},
+    {"mirrors.js", (const unsigned char[]){
+#embed "pages/mirrors.js"
+    , 0}},
     {"object.js", (const unsigned char[]){
 #embed "pages/object.js"
     , 0}},

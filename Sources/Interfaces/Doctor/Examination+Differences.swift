@@ -11,7 +11,8 @@ extension Examination {
         "stores[].storage_class", "stores[].keep_days", "metadata.change_feed.", "metadata.replication.write_quorum",
         "openid.providers[].issuer", "openid.providers[].client_ids", "notifications.webhooks[].name",
         "notifications.webhooks[].url", "read_through.url", "read_through.buckets",
-        "metadata.replication.max_permission_age_ms",
+        "metadata.replication.max_permission_age_ms", "mirrors[].bucket", "mirrors[].prefix", "mirrors[].url",
+        "mirrors[].to_bucket", "mirrors[].copy_deletions",
     ]
     /// Suffixes of the keys that say who and where a node is.
     private static let ownKeys = [
@@ -19,7 +20,7 @@ extension Examination {
     ]
 
     /// Prefixes of the credentials for other services, of which each node can have its own.
-    private static let outgoingKeys = ["stores[", "read_through.", "encryption.vault.", "outbound.", "log."]
+    private static let outgoingKeys = ["stores[", "read_through.", "mirrors[", "encryption.vault.", "outbound.", "log."]
 
     mutating func compareSettings() {
         let page = "docs/reference/doctor.md#settings"

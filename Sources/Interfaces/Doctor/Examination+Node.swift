@@ -112,7 +112,8 @@ extension Examination {
 
     mutating func check(_ report: DiagnosisDocument.Report) {
         let id = report.status.nodeId
-        for worker in report.workers where ["stuck", "failing"].contains(worker.state) {
+        for worker in report.workers
+        where ["stuck", "failing"].contains(worker.state) && !mirrorExplains(worker, in: report.status) {
             let cause = worker.lastError.map { " (\($0))" } ?? ""
             add(
                 worker.state == "stuck" ? .failure : .warning, .workers, on: id,

@@ -15,6 +15,7 @@ package struct Examination: Sendable {
         checkMembers()
         checkRedundancy()
         checkBackup()
+        checkMirrors()
         for own in reports.map(\.status) {
             checkService(own)
             checkData(own)

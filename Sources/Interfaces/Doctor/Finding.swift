@@ -1,7 +1,7 @@
 /// Something that an operator should know, and what to do about it.
 package struct Finding: Encodable, Sendable, Equatable {
     package enum Check: String, Encodable, Sendable, CaseIterable {
-        case health, workers, space, clocks, keys, certificates, settings, credentials, backup
+        case health, workers, space, clocks, keys, certificates, settings, credentials, backup, mirrors
     }
 
     /// The worst first.

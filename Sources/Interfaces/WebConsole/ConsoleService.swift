@@ -195,13 +195,14 @@ package final class ConsoleService<Engine: ObjectEngine>: HTTPRequestHandler {
             // They may belong to other accounts, and the page does not show them.
             summary?.outside?.moves.buckets = []
             let mayAdminister = allows(.administerCluster, to: viewer, in: request)
+            let mirrors = await admin.node?.mirrorSummary()
             let overview = Overview(
                 node: await admin.nodeState(), diskFreeBytes: await settings.freeByteCount(),
                 reservedBytes: settings.reservedByteCount, masterKeyMissing: authority.iam.isMasterKeyMissing,
                 bodiesHeld: settings.heldBodyCount(), throttledRequests: admin.throttledRequestCount, time: now,
                 history: history.points(after: Int(query) ?? 0), lifecycle: summary?.lifecycle, outside: summary?.outside,
                 partTasks: summary?.coordination.partTasks, waitingForMemory: summary?.waitingForMemory,
-                lastBackup: summary?.lastBackup,
+                lastBackup: summary?.lastBackup, mirrors: mayAdminister ? mirrors : mirrors?.map(\.figuresOnly),
                 quotasNearLimit: mayAdminister ? summary?.quotasNearLimit : nil,
                 accountsNearLimit: mayAdminister ? summary?.accountsNearLimit : nil)
             return .respond(HTTPResponse(json: overview))
@@ -276,6 +277,7 @@ private struct Overview: Encodable {
     var partTasks: UInt64?
     var waitingForMemory: Int?
     var lastBackup: LastBackupDocument?
+    var mirrors: [MirrorDocument]?
     /// Only for administrators, because these have figures of every account.
     var quotasNearLimit: [QuotaDocument]?
     var accountsNearLimit: [AccountUseDocument]?

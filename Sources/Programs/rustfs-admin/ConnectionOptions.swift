@@ -39,7 +39,7 @@ struct ConnectionOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "How long to wait, like 30s or 5m. A plain number counts seconds. (default: 1m; 1h to add, replace or deeply verify nodes, and to switch or promote sites; 1d for snapshots, rewinds and work on outside stores)",
+            "How long to wait, like 30s or 5m. A plain number counts seconds. (default: 1m; 1h to add, replace or deeply verify nodes, and to switch or promote sites; 1d for snapshots, rewinds, comparisons of mirrors and work on outside stores)",
             valueName: "duration"), transform: DurationArgument.seconds)
     var timeout: Int?
 

@@ -22,7 +22,7 @@ struct RustFSAdmin: AsyncParsableCommand {
             BucketCommands.self, QuotaCommands.self, LifecycleCommands.self, EncryptionCommands.self,
             StoreCommands.self, LeaseCommands.self, ReleasedCommands.self, UserCommands.self, GroupCommands.self,
             KeyCommands.self, PolicyCommands.self, RoleCommands.self, IAMCommands.self, Watch.self, Migrate.self,
-            DoctorCommand.self, Trace.self,
+            MirrorCommands.self, DoctorCommand.self, Trace.self,
         ]
     )
 

@@ -334,7 +334,7 @@ extension Node {
     ) -> (admin: HTTPServer, console: HTTPServer?, disks: DiskWatch) {
         var observed = AdministeredNode(
             configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
-            keys: backend.keys, budget: budget, certificates: certificates.all)
+            keys: backend.keys, budget: budget, certificates: certificates.all, mirrors: backend.mirrors)
         observed.observations.loaded = server.loaded
         observed.observations.recentRequests = { history.recent }
         observed.observations.isMasterKeyMissing = { backend.s3Handler.iam.isMasterKeyMissing }
@@ -344,7 +344,7 @@ extension Node {
         let node = observed
         server.metrics.registerCollector { await node.samples() }
         server.metrics.registerCollector { node.workerSamples() + node.disks.samples }
-        server.metrics.registerCollector { node.certificateSamples() }
+        server.metrics.registerCollector { node.certificateSamples() + node.mirrorSamples() }
         func service(at address: NetworkAddress) -> AdminService {
             AdminService(
                 version: Version.ofBuild, metrics: server.metrics,

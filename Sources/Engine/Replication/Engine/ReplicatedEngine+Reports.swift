@@ -20,8 +20,10 @@ extension ReplicatedEngine {
     }
 
     /// Of the other members that answer in time.
-    package func reportsOfPeers(timeoutMilliseconds: Int64) async -> [[UInt8]] {
-        await callPeers(.report, timeoutMilliseconds, { _ in true }).compactMap { $0.answer }
+    package func reportsOfPeers(timeoutMilliseconds: Int64, where isAsked: @Sendable (UInt64) -> Bool = { _ in true }) async
+        -> [[UInt8]]
+    {
+        await callPeers(.report, timeoutMilliseconds, isAsked).compactMap { $0.answer }
     }
 
     package func tracePeers(_ poll: [UInt8], timeoutMilliseconds: Int64, where isAsked: @Sendable (UInt64) -> Bool) async

@@ -2,7 +2,7 @@ import AdminDocuments
 import Crypto
 import TextFormats
 
-/// Stands in for the names of buckets, accounts, stores and webhooks on the pages that need no credentials.
+/// Stands in for the names of buckets, accounts, stores, mirrors and webhooks on the pages that need no credentials.
 ///
 /// A name has the same alias on every node and after a restart, so queries that combine series keep their results. Without the
 /// key, nobody can compute an alias to test a guess.
@@ -10,7 +10,7 @@ struct Aliases: Sendable {
     /// In the place of a free text, which may name anything.
     static let hiddenText = "the details are hidden from callers without credentials"
 
-    private static let namingLabels: Set<String> = ["account", "bucket", "name", "store", "target", "tenant", "user"]
+    private static let namingLabels: Set<String> = ["account", "bucket", "mirror", "name", "store", "target", "tenant", "user"]
     private static let keyOfProcess = SymmetricKey(size: .bits256)
 
     private let key: SymmetricKey
@@ -46,6 +46,7 @@ struct Aliases: Sendable {
         for (index, use) in (full.accountsNearLimit ?? []).enumerated() {
             status.accountsNearLimit?[index].account = alias(use.account)
         }
+        for (index, mirror) in (full.mirrors ?? []).enumerated() { status.mirrors?[index].name = alias(mirror.name) }
         status.certificates = full.certificates?.map { shown($0) }
         status.outside = full.outside.map { shown($0) }
         status.snapshotExport = full.snapshotExport.map { shown($0) }

@@ -27,6 +27,7 @@ extension AdminService {
     func report() async -> DiagnosisDocument.Report? {
         guard let node, let status = await status() else { return nil }
         var report = DiagnosisDocument.Report(status: status, timeMs: UInt64(clamping: LineLogHandler.wallClock()))
+        if !node.mirrors.isEmpty { report.status.mirrors = node.ownMirrors }
         report.workers = node.workers().workers
         report.settings = node.observations.loaded?.shownSettings ?? [:]
         report.credentials = await node.observations.loaded?.secretFingerprints()

@@ -4,6 +4,7 @@ import {autopilotProblems, tenantProblems} from "./autopilot.js";
 import {backupLine, backupProblems} from "./backups.js";
 import {certificateCard, certificateProblems} from "./certificates.js";
 import {lifecycleProblems} from "./lifecycle-status.js";
+import {mirrorCard, mirrorProblems} from "./mirrors.js";
 import {replaceButton, spareCount, toneOf} from "./operations.js";
 import {limitProblems, quotaProblems} from "./quotas.js";
 import {isInSilentSite, roleOf, seconds, siteGroups, siteProblems} from "./sites.js";
@@ -20,7 +21,7 @@ const charts = [
 
 export async function cluster(_, signal) {
   const [health, picture, plots] = [h("div.stack", {"aria-live": "polite"}), h("div"), h("div.columns")];
-  const certificates = h("div");
+  const [mirrors, certificates] = [h("div"), h("div")];
   let history = [];
   async function look() {
     const state = await overview(history.at(-1)?.time ?? 0);
@@ -29,19 +30,21 @@ export async function cluster(_, signal) {
     const found = [
       ...siteProblems(sites), ...problems(state, history), ...autopilotProblems(autopilot), ...tenantProblems(state), ...backupProblems(state.last_backup),
       ...storeProblems(state.outside), ...lifecycleProblems(state.lifecycle), ...quotaProblems(state.quotas_near_limit), ...limitProblems(state),
-      ...certificateProblems(state.node.certificates),
+      ...mirrorProblems(state.mirrors), ...certificateProblems(state.node.certificates),
     ].sort((one, other) => other.matches(".bad") - one.matches(".bad"));
     update(health, found.length ? found : allIsWell(state.node.cluster));
     update(picture, nodes(state), autopilot && h("p.quiet.next", `Autopilot: ${autopilot.next}`), epoch && h("p.quiet", `Epoch: ${epoch}`), backupLine(state));
     update(plots, charts.map(each => chart(...each, history)));
+    update(mirrors, mirrorCard(state.mirrors));
     update(certificates, certificateCard(state.node.certificates));
+    mirrors.hidden = !state.mirrors;
     return state.node;
   }
   const {version} = await look();
   every(2000, signal, () => look().catch(error => update(health, note(
     "bad", error.message, h("p", "This page is out of date. You can open the console on any other node.")))));
   return [
-    row(h("h1", "Overview"), h("span.quiet", `Version ${version}`)), health, card("Nodes", null, picture),
+    row(h("h1", "Overview"), h("span.quiet", `Version ${version}`)), health, card("Nodes", null, picture), mirrors,
     h("h2", "S3 requests on this node"), plots, certificates,
   ];
 }

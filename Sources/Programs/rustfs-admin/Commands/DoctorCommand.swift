@@ -36,7 +36,7 @@ struct DoctorCommand: AdminCommand {
         let examination = Examination(status: status, reports: reports, period: start...max(start, now()))
         var outcome = Outcome(
             findings: examination.findings, examined: reports.map(\.status.nodeId).sorted(), unexamined: examination.unexamined)
-        if bundle != "-" { connection.output.show(json: AdminJSON.encode(outcome), lines: lines(outcome)) }
+        if bundle != "-" { connection.output.show(json: AdminJSON.encode(outcome), lines: lines(outcome, examination.checks)) }
         if let bundle {
             outcome.reports = reports
             try save(AdminJSON.encode(outcome, isPretty: true), to: bundle)
@@ -61,10 +61,10 @@ struct DoctorCommand: AdminCommand {
         throw .unavailable(reasons)
     }
 
-    private func lines(_ outcome: Outcome) -> [String] {
+    private func lines(_ outcome: Outcome, _ checks: [Finding.Check]) -> [String] {
         var table = TextTable([("CHECK", .left), ("RESULT", .left)])
         let clean = outcome.unexamined.isEmpty ? "ok" : "ok on \(Examination.naming(outcome.examined))"
-        for check in Finding.Check.allCases {
+        for check in checks {
             table.add([
                 check.rawValue,
                 outcome.findings.first { $0.check == check && $0.severity != .note }?.severity.rawValue ?? clean,

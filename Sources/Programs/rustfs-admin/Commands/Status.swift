@@ -117,6 +117,7 @@ struct Status: AdminCommand {
         }
         if let requests = status.recentRequests, requests.failed > 0 { lines += ["", requests.line] }
         if let outside = status.outside { lines += [""] + outside.lines }
+        lines += (status.mirrors ?? []).flatMap { [""] + $0.lines(skippedCountMax: 5) }
         if let lifecycle = status.lifecycle, lifecycle.bucketCount > 0 || lifecycle.paused || lifecycle.clock.inDoubt {
             lines += [""] + lifecycle.lines
         }
