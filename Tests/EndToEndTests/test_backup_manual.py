@@ -259,12 +259,11 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
         outside.delete(key)
     for node in nodes:
         node.configuration_path.write_text(node.configuration_path.read_text().replace(stores, ""))
-    restore, check = blocks("Recover from a total loss")
-    fresh.run(restore.replace("--from full.snap", "--from monday.snap --base full.snap"))
     fresh.cluster.start()
-    wait_until(lambda: sum(row["role"] != "learner" for row in nodes[0].status()["nodes"]) == 3, 120, "three voters")
+    (restore,) = blocks("Recover from a total loss")
+    restore = restore.replace("--from full.snap", "--from monday.snap --base full.snap --yes")
     # The doctor comes last, and objects only to the default keys that this test uses.
-    assert re.findall(r"^FAILURE \((\w+)", fresh.run(check, succeeds=False), re.MULTILINE) == ["credentials"]
+    assert re.findall(r"^FAILURE \((\w+)", fresh.run(restore, succeeds=False), re.MULTILINE) == ["credentials"]
     assert everything(nodes[2]) == before
     put(make_client(nodes[1]), "plain", "after the restore")
     assert not outside.keys()

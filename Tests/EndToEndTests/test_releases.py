@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import json
+import shutil
 import subprocess
 import time
 
@@ -167,6 +168,23 @@ def restore(cluster, name, *options):
 def test_a_backup_is_restored_whole(archive):
     cluster, recorded = archive
     node = restore(cluster, "backup.snap")
+    assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
+    finish_upload(node)
+    assert_controls_work(cluster, recorded)
+
+
+@pytest.mark.long
+def test_a_new_installation_takes_the_backup_while_it_runs(archive):
+    cluster, recorded = archive
+    node = cluster.nodes[0]
+    old, node.data = node.data, cluster.directory / "new"
+    del cluster.nodes[1:]
+    if (old / "master.key").exists():
+        node.data.mkdir()
+        shutil.copy(old / "master.key", node.data)
+    cluster.write_configuration(node, engine=cluster.engine)
+    cluster.start_nodes()
+    admin(node, "metadata", "snapshot", "restore", "--path", str(cluster.directory / "backup.snap"), "--yes")
     assert_kept(recorded["contents"], describe(node, recorded["user_key"]))
     finish_upload(node)
     assert_controls_work(cluster, recorded)

@@ -388,16 +388,6 @@ def test_what_is_no_snapshot_or_not_there_is_refused(shared, tmp_path):
     assert shared.wait_until_equal() == digest
 
 
-def test_a_cluster_that_is_younger_than_the_file_is_refused(own_cluster, shared):
-    other = own_cluster(1).start()
-    for number in range(3):
-        assert put(shared.nodes[0], f"/{BUCKET}/small/{number}", shared.contents[f"/{BUCKET}/small/{number}"]).status == 200
-    path = shared.directory / "older.snap"
-    create(shared.nodes[0], path, with_data=False)
-    message = refused(other.nodes[0], path, "YoungerCluster")
-    assert "rustfs-metadata restore" in message
-
-
 def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_cluster, shared):
     mixed = own_cluster()
     mixed.nodes[2].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
@@ -430,15 +420,6 @@ def test_two_administrators_at_once(shared):
     assert set(codes) <= {"Refused", "Busy"}, results
     expect(shared.nodes, shared.contents)
     shared.wait_until_equal()
-
-
-def test_a_node_of_no_cluster_has_the_other_way(own_cluster, shared):
-    alone = own_cluster(1)
-    alone.write_configuration(alone.nodes[0], engine="local")
-    alone.nodes[0].start()
-    alone.wait_until_ready()
-    status, answer = ask(alone.nodes[0], "POST", "/metadata/restores", {"path": str(shared.with_data)})
-    assert status == 404 and "rustfs-metadata restore" in answer["message"]
 
 
 def test_the_progress_is_told(shared):

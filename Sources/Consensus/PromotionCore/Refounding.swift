@@ -19,18 +19,19 @@ extension ReplicatedStateMachine {
         let old = state
         precondition(old.cluster == succession.predecessor && old.applied == succession.fork.index, "not the state at the fork")
         var metadata = try MetadataStateMachine(loading: transaction)
-        let lineage = succession.lineage
-        let first = succession.epoch > .zero ? (succession.firstIndex.rawValue, succession.epoch.revision) : nil
+        let (lineage, shift) = (succession.lineage, old.restore.shift)
+        let first = succession.epoch > .zero ? (shift.stateIndex(of: succession.firstIndex), succession.epoch.revision) : nil
         try metadata.promote(
-            as: lineage, at: milliseconds, committed: succession.committed.rawValue, lacking: lacking, first: first,
+            as: lineage, at: milliseconds, committed: shift.stateIndex(of: succession.committed), lacking: lacking,
+            first: first,
             in: transaction)
         self = try ReplicatedStateMachine(loading: transaction, supporting: max(old.version, .newest))
         let learners = succession.survivors.map(\.node).filter { $0 != succession.founder }
         let genesis = Genesis(
-            cluster: succession.successor, index: appliedIndex,
+            cluster: succession.successor, index: shift.entry(reaching: applied.index),
             configuration: Configuration(voters: [succession.founder], learners: learners), members: succession.survivors)
         let version = max(old.version, .oldestServed)
-        found(genesis, version: version, topology: old.successorTopology(after: succession), in: transaction)
+        found(genesis, version: version, topology: old.successorTopology(after: succession), shift: shift, in: transaction)
     }
 }
 

@@ -104,7 +104,7 @@ package struct Proposal: Sendable, Hashable {
     package var operation: [UInt8]
     package var level: WriteLevel
     package var mayHaveLargeOutcome: Bool
-    /// For an eventual write: the state that would accept it. If a setting may have changed since, it waits for its outcome.
+    /// For an eventual write: the index of the state that would accept it. If a setting may have changed since, it waits for its outcome.
     package var checkedAt: LogIndex?
     /// When the caller has to be told something.
     package var deadline: ClockReading
@@ -127,7 +127,7 @@ package struct Proposal: Sendable, Hashable {
 package struct ReadRequest: Sendable, Hashable {
     package var token: RequestToken
     package var consistency: ReadLevel
-    /// The state must contain at least this, whatever the consistency.
+    /// The state must have at least this index (`IndexShift`), whatever the consistency.
     package var minimumIndex: LogIndex
     package var deadline: ClockReading
 

@@ -118,6 +118,7 @@ extension LocalEngine: BackedUpEngine {
             keyValuePath: keyValuePath, fileSystem: fileSystem, bodies: bodies, outside: outside,
             store: { [weak self] () throws(EngineError) in
                 guard let self else { throw EngineError(.unavailable, "the engine is closed") }
+                guard !isReplacingState else { throw EngineError(.unavailable, "a snapshot is being restored") }
                 return store
             }, cluster: { _ in nil })
     }

@@ -22,6 +22,29 @@ extension ExportedState {
         return kept
     }
 
+    /// Revisions that are ahead of the clock, as after a promotion, would repeat those that the file's cluster gave out after the
+    /// backup, unless the running state has passed them. Blocks.
+    ///
+    /// - Returns: whether the state was amended.
+    package func leaveRevisionGap(replacing running: EngineView) throws(BackupError) -> Bool {
+        func lastRevision(_ snapshot: RocksDBSnapshot) throws(BackupError) -> UInt64 {
+            try BackupError.reading(snapshot) { state throws(MetadataReadError) in try state.coordination()?.lastRevision ?? 0 }
+        }
+        let (last, now) = (try lastRevision(snapshot), LocalEngineConfiguration.systemClock())
+        guard last / 1000 > now, try last > lastRevision(running.snapshot) else { return false }
+        let transaction = store.makeTransaction()
+        try BackupError.records { () throws(MetadataStoreFailure) in
+            var machine = try MetadataStateMachine(loading: store.makeSnapshot())
+            try machine.continueCoordination(at: now, in: transaction)
+            machine.finishBatch(in: transaction)
+        }
+        try BackupError.store { () throws(KeyValueStoreError) in
+            try store.commit(transaction, durability: .buffered)
+            try store.flush()
+        }
+        return true
+    }
+
     /// Lets `repack` run again. Blocks.
     package func discardRepacked(_ fileSystem: any FileSystem) {
         ExportedCheckpoints.discard("\(directory)/amended", fileSystem: fileSystem)

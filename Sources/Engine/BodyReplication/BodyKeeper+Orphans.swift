@@ -5,6 +5,7 @@ import KeyValueStore
 import Logging
 import MetadataState
 import ObjectDataStore
+import Raft
 import ReplicaCore
 
 /// The second half of a pass: finds the files that nothing refers to.
@@ -35,8 +36,9 @@ extension BodyKeeper {
 
     func listOrphans(isFirst: Bool, _ passes: inout OrphanPasses) async throws -> BodyStepResult {
         let replacementCount = ledger.replacementCount
-        let (isRestoring, index) = try await reading {
-            (try RestoreState(of: $0.snapshot).preparation != nil, $0.applied.index)
+        let (isRestoring, index) = try await reading { view in
+            let restore = try RestoreState(of: view.snapshot)
+            return (restore.preparation != nil, restore.shift.entry(reaching: view.applied.index).rawValue)
         }
         // A new node receives bodies long before its first state. The first pass runs anyway, to report an existing hold.
         if index == 0, passes.history != nil { return .done }

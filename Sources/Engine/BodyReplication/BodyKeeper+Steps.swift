@@ -87,7 +87,8 @@ extension BodyKeeper {
     /// left out.
     func references(after last: BodyID?) async throws -> (bodies: [StoredBody], index: LogIndex) {
         let page = try await scrubber.references.page(after: last)
-        return (page.bodies, LogIndex(page.index))
+        let shift = try await reading { try RestoreState(of: $0.snapshot).shift }
+        return (page.bodies, shift.entry(reaching: page.index))
     }
 
     /// How long each body is by the newest view, or by a restore that some replica has not applied yet; nil unless it is local.

@@ -110,7 +110,6 @@ extension MetadataError {
         case .version, .stopped: self.init(.unavailable, "\(error)")
         case .locked: self.init(.objectLocked, error.description(writingVersionsAs: { "\(VersionID($0))" }))
         case .noRoom: self.init(.noSpace, "\(error)")
-        case .younger: self.init(.unusableSnapshot, "\(error)")
         case .refused(let refusal): self.init(MetadataError(refusal).code, "\(error)")
         case .unknown: self.init(.outcomeUnknown, "\(error)")
         }

@@ -132,7 +132,7 @@ extension ReplicatedMetadataEngine {
     /// Users, keys and policies stay as they are, so that nothing revoked comes back, unless the snapshot is of an unrelated cluster.
     /// If the snapshot has lifecycle rules, they are paused until you resume them through the server.
     ///
-    /// - Parameter path: The path, on this machine, of a snapshot that was taken from this cluster.
+    /// - Parameter path: The path, on this machine, of a snapshot of this cluster or any other.
     /// - Throws: ``MetadataError/Code/unusableSnapshot`` or ``MetadataError/Code/busy``; ``MetadataError/Code/outcomeUnknown``
     ///   if the restore may still complete; ``MetadataError/Code/objectLocked`` if it would remove a locked version or weaken
     ///   its lock.

@@ -6,7 +6,7 @@ package import KeyManagement
 import KeyValueStore
 import MetadataState
 package import Mirroring
-import Replication
+package import Replication
 package import ServerSettings
 package import TLSCertificates
 import TextFormats
@@ -21,6 +21,7 @@ package struct AdministeredNode: Sendable {
     let coordinator: Coordinator
     let lifecycleWorker: LifecycleWorker
     let exporter: BackupExporter
+    let restorer: SnapshotRestorer
     let keys: KeyManager
     let budget: HTTPBufferBudget
     let certificates: [any WatchedCertificates]
@@ -36,12 +37,14 @@ package struct AdministeredNode: Sendable {
 
     package init(
         _ configuration: ServerConfiguration, coordinator: Coordinator, lifecycle: LifecycleWorker, exporter: BackupExporter,
-        keys: KeyManager, budget: HTTPBufferBudget, certificates: [any WatchedCertificates], mirrors: [Mirroring.Mirror]
+        restorer: SnapshotRestorer, keys: KeyManager, budget: HTTPBufferBudget, certificates: [any WatchedCertificates],
+        mirrors: [Mirroring.Mirror]
     ) {
         self.configuration = configuration
         self.coordinator = coordinator
         lifecycleWorker = lifecycle
         self.exporter = exporter
+        self.restorer = restorer
         self.keys = keys
         self.budget = budget
         self.certificates = certificates

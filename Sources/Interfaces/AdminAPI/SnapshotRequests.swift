@@ -65,10 +65,10 @@ struct SnapshotRequests: SnapshotAdministration {
         } catch { throw AdminError(error) }
     }
 
-    var restore: RestoreDocument? { node.replicated?.restorer.progress.map { RestoreDocument($0) } }
+    var restore: RestoreDocument? { node.restorer.progress.map { RestoreDocument($0) } }
 
     func detailedRestore(lostFrom start: Int) -> RestoreDocument? {
-        guard let progress = node.replicated?.restorer.progress else { return nil }
+        guard let progress = node.restorer.progress else { return nil }
         var document = RestoreDocument(progress)
         if case .failed(let error) = progress.state, case .locked = error {
             document.error = error.description(writingVersionsAs: { $0.text })
@@ -90,12 +90,11 @@ struct SnapshotRequests: SnapshotAdministration {
     func start(
         _ request: RestoreRequest, cleanUp: @escaping @Sendable () async -> Void
     ) throws(AdminError) -> RestoreDocument {
-        guard let restorer = node.replicated?.restorer else { throw .restoreNeedsCluster }
         for case let path? in [request.path, request.base] where !path.hasPrefix("/") {
             throw AdminError(.badRequest, "InvalidPath", "The snapshot path '\(path)' is invalid: it must be an absolute path.")
         }
         do throws(RestoreError) {
-            let task = try restorer.start(request.path, base: request.base, skipsLost: request.skipLost ?? false)
+            let task = try node.restorer.start(request.path, base: request.base, skipsLost: request.skipLost ?? false)
             Task {
                 _ = await task.value
                 await cleanUp()
@@ -110,11 +109,6 @@ struct SnapshotRequests: SnapshotAdministration {
 }
 
 extension AdminError {
-    static let restoreNeedsCluster = AdminError(
-        .notFound, "NotFound",
-        "This node is not part of a cluster (engine_type: local). Create a new data directory from the file with `rustfs-metadata restore`."
-    )
-
     init(_ error: BackupError) {
         let (status, code) = Self.status(of: error)
         self.init(status, code, "\(error)")
@@ -220,7 +214,6 @@ extension RestoreError {
         case .file(let error): error.isOfFile ? "InvalidFile" : "Failed"
         case .busy: "Busy"
         case .version: "ClusterVersion"
-        case .younger: "YoungerCluster"
         case .locked: "ObjectLocked"
         case .refused(let error): error.code == .objectLocked ? "ObjectLocked" : "Refused"
         case .unknown: AdminErrorDocument.unknownOutcome

@@ -31,8 +31,8 @@ protocol ServedEngine: CoordinatedEngine, BackedUpEngine {
     var tenantWeights: [String: Int] { get }
     /// Nil while it takes writes, or only waits for others.
     func fault() async -> EngineStop?
-    /// Restores snapshots; nil where there is no cluster.
-    var restoring: SnapshotRestorer? { get }
+    /// Called once.
+    func makeRestorer(logger: Logger) -> SnapshotRestorer
     /// Figures of the key-value store, for metrics.
     var storeFigures: [KeyValueStoreStatistic] { get }
     /// Finishes the writes that wait, and closes the stores.
@@ -44,6 +44,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     let s3Handler: S3Service<Front>
     let engine: Engine
     let exporter: BackupExporter
+    let restorer: SnapshotRestorer
     let lifecycle: LifecycleWorker
     let coordinator: Coordinator
     let keys: KeyManager
@@ -65,6 +66,7 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
         var source = engine.backupSource
         source.masterKey = MasterSecrets.carried(masterSecrets, configuration)
         exporter = BackupExporter(source, program: "rustfs-metadata \(Version.ofBuild)", logger: logger)
+        restorer = engine.makeRestorer(logger: logger)
         hashingThreads = NIOThreadPool(numberOfThreads: System.coreCount)
         hashingThreads.start()
         let accounts = [configuration.s3.root] + configuration.s3.users
@@ -123,16 +125,18 @@ struct Backend<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
             hashing: hashing, keys: keys, logger: logger, requests: requests)
         coordinator.leases.callers.answer { [weak authority = s3Handler.authority] in await authority?.accepts($0) ?? false }
         metrics.registerEngine(engine, owners: Set(accounts.map(\.canonicalID)).sorted())
-        engine.restoring?.tryKeys { [weak keys] in
+        restorer.tryKeys { [weak keys] in
             keys.map { KeyTrial($0, masterSecrets: masterSecrets) { configuration.backupPasswords().compactMap { $0 } } }
         }
-        engine.restoring?.mergeAccess(
+        restorer.mergeAccess(
             with: IdentityMerger(masterSecrets: masterSecrets) { UInt64(clamping: LineLogHandler.wallClock()) })
         (engine as? ReplicatedEngine)?.answerKeyCalls { [weak keys] in await keys?.keyringHas(fingerprint: $0) }
     }
 
     func close() async {
         await exporter.close()
+        // A cluster's engine closes its own, whose last step may end only when the replica stops.
+        if engine is LocalEngine { await restorer.close() }
         await engine.close()
         try? await hashingThreads.shutdownGracefully()
     }

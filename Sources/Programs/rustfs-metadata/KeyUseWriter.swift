@@ -34,7 +34,7 @@ struct KeyUseWriter<Engine: ServedEngine, Front: ObjectEngine>: Sendable {
     private func write() async throws {
         let engine = backend.engine
         // A restore begins again whenever access records change.
-        if engine.restoring != nil,
+        if engine.leaderLink != nil,
             try await engine.scan(.eventual, { (try? RestoreState(of: $0.view.snapshot))?.preparation != nil })
         {
             return

@@ -1,6 +1,7 @@
 import AdminAPI
 package import Engines
 import KeyValueStore
+import Logging
 import Replication
 
 extension LocalEngine: ServedEngine {
@@ -21,7 +22,7 @@ extension LocalEngine: ServedEngine {
 
     var tenantWeights: [String: Int] { [:] }
 
-    var restoring: SnapshotRestorer? { nil }
+    func makeRestorer(logger: Logger) -> SnapshotRestorer { SnapshotRestorer(self, logger: logger) }
 
     var storeFigures: [KeyValueStoreStatistic] { status().storeFigures }
 }

@@ -1,6 +1,7 @@
 import AdminAPI
 import Engines
 import KeyValueStore
+import Logging
 import ReplicaCore
 import Replication
 import RustFSMetadata
@@ -20,7 +21,7 @@ extension ReplicatedEngine: ServedEngine {
 
     var tenantWeights: [String: Int] { node.topology.tenantWeights.mapValues { Int($0) } }
 
-    var restoring: SnapshotRestorer? { restorer }
+    func makeRestorer(logger: Logger) -> SnapshotRestorer { restorer }
 
     var storeFigures: [KeyValueStoreStatistic] { node.storeFigures }
 }

@@ -334,7 +334,8 @@ extension Node {
     ) -> (admin: HTTPServer, console: HTTPServer?, disks: DiskWatch) {
         var observed = AdministeredNode(
             configuration, coordinator: backend.coordinator, lifecycle: backend.lifecycle, exporter: backend.exporter,
-            keys: backend.keys, budget: budget, certificates: certificates.all, mirrors: backend.mirrors)
+            restorer: backend.restorer, keys: backend.keys, budget: budget, certificates: certificates.all,
+            mirrors: backend.mirrors)
         observed.observations.loaded = server.loaded
         observed.observations.recentRequests = { history.recent }
         observed.observations.isMasterKeyMissing = { backend.s3Handler.iam.isMasterKeyMissing }

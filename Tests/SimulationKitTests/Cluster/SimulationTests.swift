@@ -50,7 +50,8 @@ struct SimulationTests {
     @Test("A run with restores does all that can be done with them")
     func restores() throws {
         try Self.run("restores", seeds: 1...12) { total in
-            let hasRestored = total.restoredCount > 4 && total.replacementCount > 2 * total.restoredCount
+            let hasRestored =
+                total.restoredCount > 4 && total.shiftCount > 0 && total.replacementCount > 2 * total.restoredCount
             return hasRestored && total.restoreCount > 20 && total.refusedRestoreCount > 0 && total.undecidedCount == 0
         }
     }

@@ -39,8 +39,9 @@ extension ReplicatedStateMachine {
         of old: some KeyValueReader, at entry: Entry, in transaction: some KeyValueTransaction, _ report: inout ApplyReport
     ) throws(ApplyFailure) {
         guard let genesis, let cluster else { preconditionFailure("a log without a genesis") }
-        if rules.keepsChangeFeed { metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction) }
-        do throws(MetadataStoreFailure) { try metadata.keepControls(of: old, at: entry.index, in: transaction) } catch {
+        let index = stateIndex(of: entry.index)
+        if rules.keepsChangeFeed { metadata.beginChangeHistory(from: index, in: transaction) }
+        do throws(MetadataStoreFailure) { try metadata.keepControls(of: old, at: index, in: transaction) } catch {
             throw .store(error)
         }
         // Only now, because the operation of `keepControls` has no real time from which gaps could start.

@@ -74,7 +74,7 @@ extension ReplicatedStateMachine {
         guard var record = cluster, version > record.version else { return }
         let next = ApplyRules(at: version)
         if next.keepsChangeFeed, !rules.keepsChangeFeed {
-            metadata.beginChangeHistory(from: entry.index.rawValue, in: transaction)
+            metadata.beginChangeHistory(from: stateIndex(of: entry.index), in: transaction)
         }
         record.version = version
         metadata.rules = next

@@ -52,14 +52,16 @@ package struct ReplicatedStateMachine {
         if let value = try StoredReplication.read(reader, ReplicationKeys.position) {
             position = try StoredReplication.decoded("position", value, PositionRecord.decode)
         }
+        let distance = restore.shift.distance
         guard (position == nil) == (cluster == nil), (genesis == nil) == (cluster == nil),
-            position.map({ $0.index.rawValue == metadata.appliedIndex }) ?? true
+            position.map({ $0.index.rawValue + distance == metadata.appliedIndex }) ?? true
         else { throw .damaged(RecordDamage("position", "it does not match the applied index, or records are missing")) }
         term = position?.term ?? .zero
         self.metadata.rules = ApplyRules(at: cluster?.version ?? .first)
     }
 
-    package var appliedIndex: LogIndex { LogIndex(metadata.appliedIndex) }
+    package var appliedIndex: LogIndex { LogIndex(metadata.appliedIndex &- restore.shift.distance) }
+    /// Its index is that of the state (`IndexShift`).
     package var applied: AppliedRecord { metadata.applied }
     package var configuration: Configuration { cluster?.configuration ?? Configuration() }
     /// Of the whole replicated state. Complete between batches.
@@ -88,14 +90,19 @@ package struct ReplicatedStateMachine {
 
     /// Makes the state that a cluster's log begins behind. The commit must follow, synced.
     ///
-    /// A promotion passes on the version, the topology and the change feed of the cluster that it supersedes.
+    /// A promotion passes on the version, the topology, the shift and the change feed of the cluster that it supersedes.
     ///
     /// - Precondition: the state belongs to no cluster; the genesis lies at the applied index, or is 1 on an empty state.
     package mutating func found(
-        _ genesis: Genesis, version: ClusterVersion = .first, topology: Topology? = nil,
+        _ genesis: Genesis, version: ClusterVersion = .first, topology: Topology? = nil, shift: IndexShift = IndexShift(),
         in transaction: some KeyValueTransaction
     ) {
         precondition(cluster == nil, "the state belongs to a cluster already")
+        if shift.distance > 0 {
+            restore.shift = shift
+            var report = ApplyReport(index: genesis.index, term: Genesis.term)
+            writeRestore(in: transaction, &report)
+        }
         if genesis.index != appliedIndex {
             precondition(appliedIndex == .zero && genesis.index == LogIndex(1), "a genesis that is not where the state is")
             metadata.skip(to: genesis.index.rawValue)
@@ -105,7 +112,7 @@ package struct ReplicatedStateMachine {
         if topology == nil { metadata.endChangeHistory(in: transaction) }
         metadata.rules = ApplyRules(at: version)
         if rules.keepsChangeFeed, !metadata.hasChangeHistory {
-            metadata.beginChangeHistory(from: genesis.index.next.rawValue, in: transaction)
+            metadata.beginChangeHistory(from: stateIndex(of: genesis.index.next), in: transaction)
         }
         _ = metadata.putReplicationRecord(
             GenesisRecord(genesis: genesis).encode(), for: ReplicationKeys.genesis, replacing: nil, in: transaction)
@@ -147,9 +154,14 @@ package struct ReplicatedStateMachine {
     }
 
     mutating func pass(_ entry: Entry) {
-        if metadata.appliedIndex < entry.index.rawValue { metadata.skip(to: entry.index.rawValue) }
+        let index = stateIndex(of: entry.index)
+        if metadata.appliedIndex < index { metadata.skip(to: index) }
         term = entry.term
     }
+
+    /// Of an entry that is not applied yet.
+    @inline(__always)
+    func stateIndex(of entry: LogIndex) -> UInt64 { entry.rawValue &+ restore.shift.distance }
 
     /// Writes what is written once a batch.
     mutating func finish(
@@ -262,13 +274,14 @@ package struct ReplicatedStateMachine {
                     return .batch(decoded.payload.changes.map { _ in .failure(.tooFewHolders) })
                 }
                 return try metadata.refuse(
-                    decoded, at: entry.index.rawValue, .tooFewHolders, in: transaction, effects: &report.effects)
+                    decoded, at: stateIndex(of: entry.index), .tooFewHolders, in: transaction, effects: &report.effects)
             }
             if mayConcernFiles, let refusal = refusalToAbandon(decoded) ?? refusalToReturn(decoded) {
                 return try metadata.refuse(
-                    decoded, at: entry.index.rawValue, refusal, in: transaction, effects: &report.effects)
+                    decoded, at: stateIndex(of: entry.index), refusal, in: transaction, effects: &report.effects)
             }
-            let outcome = try metadata.apply(decoded, at: entry.index.rawValue, in: transaction, effects: &report.effects)
+            let outcome = try metadata.apply(
+                decoded, at: stateIndex(of: entry.index), in: transaction, effects: &report.effects)
             if case .some = restore.preparation {
                 try noteForRestore(decoded, outcome, at: entry.index, in: transaction, &report)
             }

@@ -259,7 +259,8 @@ struct Proposals: Sendable {
                         earlyProgress = progress
                         continue
                     }
-                    if settings.lastChange > min(checkedAt, local.applied) { continue }
+                    let checked = local.restore.shift.entry(reaching: checkedAt.rawValue)
+                    if settings.lastChange > min(checked, local.applied) { continue }
                 }
                 complete(sequenceNumber, .accepted(index), &local)
             }

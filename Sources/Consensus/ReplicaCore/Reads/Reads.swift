@@ -13,6 +13,8 @@ struct Reads: Sendable {
         let request: ReadRequest
         /// After this moment the read fails.
         let deadline: ClockReading
+        /// The read index, while the read waits for it or for its minimum index.
+        var index = LogIndex.zero
     }
 
     /// Ask as soon as there is a leader.
@@ -27,6 +29,8 @@ struct Reads: Sendable {
     /// message.
     private var rounds: [(position: UInt64, askedAt: ClockReading)] = []
     private var freshness = Freshness()
+    /// By which the minimum indexes in `confirmed` were turned into entries.
+    private var shift = IndexShift()
 
     /// More rounds under way than this say nothing new of freshness.
     private static let roundCountMax = 1024
@@ -50,7 +54,7 @@ struct Reads: Sendable {
             ask(&local)
         case .eventual: finish(read, at: .zero, &local)
         case .boundedStaleness(let bound):
-            if isFresh(within: bound, local.now), request.minimumIndex <= local.applied {
+            if isFresh(within: bound, local.now), local.hasReached(request.minimumIndex) {
                 finish(read, at: .zero, &local)
                 refreshIfAgeing(bound, &local)
                 return
@@ -115,14 +119,14 @@ struct Reads: Sendable {
 
     /// Serves the read once that index, and the one that it asks for, are applied here.
     private mutating func finish(_ read: Read, at index: LogIndex, _ local: inout LocalNode) {
-        let needed = max(index, read.request.minimumIndex)
+        let needed = max(index, local.restore.shift.entry(reaching: read.request.minimumIndex.rawValue))
         guard needed > local.applied else {
             local.effects.append(.completeRead(read.request.token, .ready(local.applied)))
             return
         }
         var place = confirmed.count
         while place > 0, confirmed[place - 1].index > needed { place -= 1 }
-        confirmed.insert((needed, read), at: place)
+        confirmed.insert((needed, Read(request: read.request, deadline: read.deadline, index: index)), at: place)
     }
 
     private func isFresh(within bound: UInt64, _ now: ClockReading) -> Bool {
@@ -136,7 +140,7 @@ struct Reads: Sendable {
         for read in waiting {
             // Not before its minimum index is applied: by then the state may be too old again.
             guard case .boundedStaleness(let bound) = read.request.consistency, isFresh(within: bound, local.now),
-                read.request.minimumIndex <= local.applied
+                local.hasReached(read.request.minimumIndex)
             else {
                 bounded.append(read)
                 continue
@@ -148,12 +152,20 @@ struct Reads: Sendable {
     /// The state here contains more than before.
     mutating func applied(_ local: inout LocalNode) {
         freshness.apply(upTo: local.applied)
+        if shift.distance != local.restore.shift.distance { followShift(&local) }
         let end = confirmed.firstIndex { $0.index > local.applied } ?? confirmed.count
         for (_, read) in confirmed[..<end] {
             local.effects.append(.completeRead(read.request.token, .ready(local.applied)))
         }
         confirmed.removeFirst(end)
         serveFresh(&local)
+    }
+
+    /// A client may have got its minimum index from a node that had applied the restore before this one.
+    @inline(never)
+    private mutating func followShift(_ local: inout LocalNode) {
+        shift = local.restore.shift
+        for (_, read) in exchange(&confirmed, with: []) { finish(read, at: read.index, &local) }
     }
 
     // MARK: Time
@@ -177,7 +189,7 @@ struct Reads: Sendable {
             local.effects.append(.completeRead(read.request.token, .failed(failure(read, local))))
         }
         for (_, read) in confirmed where isExpired(read) {
-            local.effects.append(.completeRead(read.request.token, .failed(.behind(applied: local.applied))))
+            local.effects.append(.completeRead(read.request.token, .failed(.behind(applied: local.stateIndex))))
         }
         unasked.removeAll(where: isExpired)
         asked.removeAll { isExpired($0.read) }
@@ -188,7 +200,7 @@ struct Reads: Sendable {
     /// Ends all reads but those that only wait for a working applier to reach a committed entry.
     @inline(never)
     private mutating func refuseWaiting(_ local: inout LocalNode) {
-        let (commit, applied) = (local.core.commit, local.applied)
+        let (commit, applied) = (local.core.commit, local.stateIndex)
         for read in unasked + asked.map(\.read) + bounded {
             let cause = failure(read, local)
             local.effects.append(.completeRead(read.request.token, .failed(cause == .timedOut ? .cutOff : cause)))
@@ -206,7 +218,7 @@ struct Reads: Sendable {
     /// Why a read was not served whose index is not confirmed.
     private func failure(_ read: Read, _ local: LocalNode) -> ReadFailure {
         if local.upgradeObstacle != nil { return .notUpgraded }
-        let (applied, now) = (local.applied, local.now)
+        let (applied, now) = (local.stateIndex, local.now)
         return switch read.request.consistency {
         case .boundedStaleness where read.request.minimumIndex > applied: .behind(applied: applied)
         case .boundedStaleness: .tooStale(ageMilliseconds: freshness.ageMilliseconds(at: now))
@@ -227,6 +239,13 @@ struct Reads: Sendable {
         }
         self = Reads()
     }
+}
+
+extension LocalNode {
+    /// `applied`, as clients count it.
+    fileprivate var stateIndex: LogIndex { LogIndex(applied.rawValue &+ restore.shift.distance) }
+
+    func hasReached(_ minimumIndex: LogIndex) -> Bool { minimumIndex <= stateIndex }
 }
 
 /// How old the state here is at most: a confirmed index contains every write that was acknowledged before it was asked for, and

@@ -390,7 +390,7 @@ package struct Replica: Sendable {
         case .propose(let proposal): local.effects.append(.complete(proposal.token, .refused(.stopped(reason))))
         case .read(let request):
             // The state is still here, and of some age.
-            let isServed = request.consistency == .eventual && request.minimumIndex <= local.applied && local.genesis != nil
+            let isServed = request.consistency == .eventual && local.hasReached(request.minimumIndex) && local.genesis != nil
             local.effects.append(.completeRead(request.token, isServed ? .ready(local.applied) : .failed(.stopped(reason))))
         case .command(let token, _), .ask(let token, _, _):
             local.effects.append(.completeCommand(token, .refused(.stopped(reason))))

@@ -1,5 +1,5 @@
-import KeyValueStore
-import MetadataState
+package import KeyValueStore
+package import MetadataState
 import Raft
 
 /// Access, object lock and lifecycle during a restore.
@@ -59,10 +59,27 @@ extension ReplicatedStateMachine {
 }
 
 extension MetadataStateMachine {
+    /// Turns a saved state into the next one of a single node, as `ReplicatedStateMachine.replaceMetadata` does for a replica. The
+    /// commit must follow.
+    package mutating func succeed(
+        alone running: some KeyValueReader, as lineage: OutsideID, in transaction: some KeyValueTransaction
+    ) throws(MetadataStoreFailure) {
+        var old = try MetadataStateMachine(loading: running)
+        old.rules = ApplyRules(at: .newest)
+        let index = IndexShift.stateIndex(restoring: appliedIndex, at: old.appliedIndex + 1)
+        try beginLineage(lineage, replacing: old.outside, in: transaction)
+        try leaveCluster(in: transaction)
+        try continueCoordination(of: old, in: transaction)
+        beginChangeHistory(from: index, in: transaction)
+        try keepControls(of: running, at: index, in: transaction)
+        if appliedIndex < index { skip(to: index) }
+        finishBatch(in: transaction)
+    }
+
     /// For the state of a snapshot that replaces `old`. Its lifecycle rules may be the reason for the restore, so they are paused.
     /// The `TimeMark` is not restored: with an old one, a node that has only its own clock would stop believing it.
     mutating func keepControls(
-        of old: some KeyValueReader, at index: LogIndex, in transaction: some KeyValueTransaction
+        of old: some KeyValueReader, at index: UInt64, in transaction: some KeyValueTransaction
     ) throws(MetadataStoreFailure) {
         let hasRules: Bool
         do throws(KeyValueStoreError) {
@@ -84,6 +101,6 @@ extension MetadataStateMachine {
         if changes.isEmpty { return }
         var effects = ApplyEffects()
         let operation = MetadataOperation(opID: 0, timestamp: mark?.milliseconds ?? 0, payload: .batchOps(changes))
-        _ = try apply(operation, at: index.rawValue, in: transaction, effects: &effects)
+        _ = try apply(operation, at: index, in: transaction, effects: &effects)
     }
 }

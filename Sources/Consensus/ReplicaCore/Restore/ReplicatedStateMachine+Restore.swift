@@ -79,6 +79,7 @@ extension ReplicatedStateMachine {
             try copyResults(from: old, to: store, in: &transaction)
         } catch { throw .store(error) }
         restore.preparation = nil
+        restore.shift = restore.shift.restoring(replacement.index, at: entry.index)
         restore.unsettled.append(RestoreState.Unsettled(index: entry.index, file: replacement.file))
         report.restore = restore
         report.hasReplacedState = true
@@ -146,7 +147,8 @@ extension ReplicatedStateMachine {
         guard restore.preparation?.restore == replacement.restore else {
             return EngineError(.unavailable, "the restoring of the snapshot was ended meanwhile")
         }
-        guard replacement.index < index else {
+        let mayShift = rules.hasSafeDefaults && replacement.index.rawValue <= IndexShift.restoredIndexMax
+        guard replacement.index.rawValue < stateIndex(of: index) || mayShift else {
             return EngineError(
                 .invalidArgument, "the snapshot has entry \(replacement.index), and this log is only at \(index)")
         }

@@ -87,6 +87,11 @@ package struct RestoreAttempt: Sendable {
                     index: index, digest: digest, accessIndex: accessIndex)))
     }
 
+    /// A single node has the state at hand, so its step names no file.
+    package mutating func preparedAlone() {
+        prepared(StoredBody(id: BodyID(origin: 0, sequence: 0), length: 0), snapshot: 0, index: .zero, digest: .zero)
+    }
+
     package mutating func failed() { step = .propose(.cancel(id)) }
 
     package mutating func discarded() { step = nil }

@@ -33,6 +33,8 @@ package struct RestoreState: Hashable, Sendable {
     package var unsettled: [Unsettled] = []
     /// Replacements up to this entry are settled.
     package var settled = LogIndex.zero
+    /// Only from `ClusterVersion.safeDefaults`. A promotion keeps it.
+    package var shift = IndexShift()
 
     package init() {}
 
@@ -61,6 +63,10 @@ package struct RestoreState: Hashable, Sendable {
             bytes.appendLittleEndian(restore.index.rawValue)
             bytes.append(restore.file)
         }
+        if shift.distance > 0 {
+            bytes.appendLittleEndian(shift.start.rawValue)
+            bytes.appendLittleEndian(shift.distance)
+        }
         return bytes
     }
 
@@ -80,6 +86,11 @@ package struct RestoreState: Hashable, Sendable {
             let index = try reader.readIndex("index")
             guard index > state.unsettled.last?.index ?? state.settled else { throw .invalid(field: "index") }
             state.unsettled.append(Unsettled(index: index, file: try reader.readStoredBody()))
+        }
+        if reader.remaining >= 16 {
+            let (start, distance) = (try reader.readIndex("shift"), try reader.readIndex("shift"))
+            guard start > .zero, distance > .zero else { throw .invalid(field: "shift") }
+            state.shift = IndexShift(start: start, distance: distance.rawValue)
         }
         try reader.expectEnd()
         return state

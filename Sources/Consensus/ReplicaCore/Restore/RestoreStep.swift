@@ -47,7 +47,7 @@ package struct StateReplacement: Hashable, Sendable {
     package var holders: [[NodeID]]
     /// The id of the whole snapshot file.
     package var snapshot: UInt128
-    /// The last operation that the state in the file contains.
+    /// The index of the state in the file. From `ClusterVersion.safeDefaults`, it may be beyond this log (`IndexShift`).
     package var index: LogIndex
     /// The digest of that state.
     package var digest: StateDigest

@@ -11,12 +11,28 @@ import Synchronization
 
 /// The body store of a single node: each body is one file.
 final class FileBodyStore: BodyStore {
+    private final class Spared: Sendable {
+        /// 16 MB. The next start sweeps the others.
+        static let countMax = 1_000_000
+        /// The bodies that were to be deleted during a restore. Nil: there is none.
+        let ids = Mutex<[BodyID]?>(nil)
+
+        func keeps(_ id: BodyID) -> Bool {
+            ids.withLock { ids in
+                guard let count = ids?.count else { return false }
+                if count < Self.countMax { ids?.append(id) }
+                return true
+            }
+        }
+    }
+
     let lifetimes: BodyLifetimes
     let damaged: DamagedBodies
     private let files: ObjectDataStore
     private let space: SpaceReserve
     private let readThreads: NIOThreadPool
     private let sweep: Task<Void, Never>
+    private let spared = Spared()
 
     /// Opens the files, and begins to sweep those that `store` does not name. Blocks.
     init(
@@ -26,10 +42,12 @@ final class FileBodyStore: BodyStore {
         files = try ObjectDataStore.open(
             configuration.objectDataPath, configuration.fileSystem, node: configuration.nodeID,
             threadCount: configuration.bodyThreadCount, configuration.logger)
-        files.keepFiles { (try? MetadataReader(store.makeSnapshot(), tier: .all).needsFile(of: $0)) ?? true }
+        files.keepFiles { [spared] id in
+            spared.keeps(id) || (try? MetadataReader(store.makeSnapshot(), tier: .all).needsFile(of: id)) ?? true
+        }
         lifetimes = BodyLifetimes { [files] released in Task { await files.delete(released) } }
         damaged = DamagedBodies(files, BodyReferences(publication, threads: readThreads), configuration)
-        sweep = Self.startSweep(files, store.makeSnapshot(), configuration.logger)
+        sweep = Self.startSweep(files, store.makeSnapshot(), publication, configuration.logger)
         (self.space, self.readThreads) = (space, readThreads)
     }
 
@@ -56,11 +74,18 @@ final class FileBodyStore: BodyStore {
     func discard(_ ids: [BodyID]) async { await files.delete(ids) }
 
     func findKeepers(of ids: [BodyID], asOf index: UInt64) async -> [[UInt64]?] {
-        let answers = try? await files.keeps(ids)
+        let answers = await keeps(ids)
         return ids.indices.map { answers?[$0] == true ? [] : nil }
     }
 
     func abandonReturn(of ids: [BodyID]) { lifetimes.release(ids) }
+
+    func keeps(_ ids: [BodyID]) async -> [Bool]? { try? await files.keeps(ids) }
+
+    func suspendDeletions() { spared.ids.withLock { $0 = $0 ?? [] } }
+
+    /// Makes up for those that were left out, unless the state needs their bodies by now.
+    func resumeDeletions() { lifetimes.release(spared.ids.withLock { $0.take() } ?? []) }
 
     /// Refuses new work and ends the sweep. Released bodies are still deleted until `stopThreads`.
     func close() async {
@@ -82,30 +107,39 @@ final class FileBodyStore: BodyStore {
     ///
     /// It asks the state as it was at the start: a body of an earlier start that a record named then is either named still, or
     /// was released since and is the engine's own to delete, after its last reader. `keepFiles` protects one that moves back.
-    private static func startSweep(_ files: ObjectDataStore, _ snapshot: RocksDBSnapshot, _ logger: Logger) -> Task<Void, Never>
-    {
+    private static func startSweep(
+        _ files: ObjectDataStore, _ snapshot: RocksDBSnapshot, _ publication: EnginePublication, _ logger: Logger
+    ) -> Task<Void, Never> {
         // A task of its own lets go of the snapshot when it ends. The wait for an operator must not pin deleted data.
-        let search = Task {
-            try await files.sweep { ids in
-                try ids.map { try MetadataReader(snapshot, tier: .all).bodyReference($0)?.isLocal == true }
-            } hasMoved: { id in
-                (try? MetadataReader(snapshot, tier: .all).bodyReference(id)) != nil
-            } verify: { isWanted in
-                // A store that has lost a reference makes the only copy of an object look like an orphan.
-                switch StoreCheck.Outcome(checking: snapshot, pause: isWanted) {
-                case .sound: break
-                case .damaged(let reason), .failed(let reason):
-                    throw EngineError(.ioError, "no body was deleted, because the store did not pass its check: \(reason)")
+        @Sendable func search(in snapshot: RocksDBSnapshot) -> Task<SweepReport, any Error> {
+            Task {
+                try await files.sweep { ids in
+                    try ids.map { try MetadataReader(snapshot, tier: .all).bodyReference($0)?.isLocal == true }
+                } hasMoved: { id in
+                    (try? MetadataReader(snapshot, tier: .all).bodyReference(id)) != nil
+                } verify: { isWanted in
+                    // A store that has lost a reference makes the only copy of an object look like an orphan.
+                    switch StoreCheck.Outcome(checking: snapshot, pause: isWanted) {
+                    case .sound: break
+                    case .damaged(let reason), .failed(let reason):
+                        throw EngineError(.ioError, "no body was deleted, because the store did not pass its check: \(reason)")
+                    }
                 }
             }
         }
+        let (first, firstStateID) = (search(in: snapshot), publication.stateID)
         return Task {
             do {
-                var report = try await search.value
+                var (report, stateID) = (try await first.value, firstStateID)
                 while !report.held.isEmpty {
                     // Only closing cancels it, and then the store refuses the next step.
                     try? await Task.sleep(for: .seconds(1))
-                    report = try await files.resumeSweep(report)
+                    // The orphans may be those of an interrupted restore, which a second attempt has given a use.
+                    if let view = try? publication.view(), exchange(&stateID, with: view.access.stateID) != stateID {
+                        report = try await search(in: view.snapshot).value
+                    } else {
+                        report = try await files.resumeSweep(report)
+                    }
                 }
                 logger.info(
                     "swept bodies left over from earlier runs",

@@ -38,6 +38,8 @@ package final class LocalIntegrity: Sendable {
         /// Checks that an operator waits for. A paced one gives way to them.
         var urgentCount = 0
         var isClosed = false
+        /// Rises when a restore begins to rewrite the store, and when it has finished.
+        var changeCount = 0
     }
 
     private final class Cancellation: Sendable { let isRequested = Atomic(false) }
@@ -111,6 +113,13 @@ package final class LocalIntegrity: Sendable {
             Array(try MetadataReader(view.snapshot, tier: .all).objects(needing: ids).prefix(countMax))
         }
     }
+
+    /// A check that overlaps a restore may have read a mixture of two states, and reaches no verdict.
+    func beginChangeOfStore() { state.withLock { $0.changeCount += 1 } }
+
+    func endChangeOfStore() { state.withLock { $0.changeCount += 1 } }
+
+    var isStoreChanging: Bool { state.withLock { !$0.changeCount.isMultiple(of: 2) } }
 
     /// Returns when no check uses the store any more.
     func close() async {
@@ -186,7 +195,10 @@ package final class LocalIntegrity: Sendable {
         if mayMissDamage, isPaced, let last = state.withLock({ $0.inconclusiveAt }), now < last + Self.period {
             return Self.inconclusive
         }
+        let changeCount = state.withLock { $0.changeCount }
+        guard changeCount.isMultiple(of: 2) else { return nil }
         let outcome = hasRoom ? check.run(on: { store }, in: path, fileSystem, isWanted: isWanted) : check.read(store, isWanted)
+        guard state.withLock({ $0.changeCount == changeCount }) else { return nil }
         if case .failed = outcome { return isWanted() ? outcome : nil }
         if outcome == .sound, mayMissDamage {
             state.withLock { $0.inconclusiveAt = now }

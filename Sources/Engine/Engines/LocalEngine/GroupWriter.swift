@@ -26,6 +26,15 @@ final class GroupWriter: Sendable {
     private struct Proposals {
         var queue = WriteQueue<PendingWrite>()
         var stamp: ProposalStamp
+        var isPaused = false
+        /// The drainer has stopped for the pause, although the queue counts on it.
+        var owesDrainer = false
+
+        mutating func takeBatch() -> [PendingWrite] {
+            guard isPaused else { return queue.takeBatch() }
+            owesDrainer = true
+            return []
+        }
     }
 
     private let store: RocksDBStore
@@ -90,11 +99,47 @@ final class GroupWriter: Sendable {
     /// Why no more writes are taken, if a commit failed.
     var failure: EngineError? { proposals.withLock { $0.queue.failure } }
 
+    // MARK: Restores
+
+    /// Returns when the group under way is published. Further writes wait until `resume`.
+    func pause() async {
+        proposals.withLock { $0.isPaused = true }
+        _ = await thread.runBlocking {}
+    }
+
+    func resume() {
+        proposals.withLock { proposals in
+            proposals.isPaused = false
+            if exchange(&proposals.owesDrainer, with: false) { thread.submit { [self] _ in drain() } }
+        }
+    }
+
+    /// Publishes the state that `replace` has put into the store, and goes on with it. Call it during a pause.
+    ///
+    /// - Throws: what `replace` throws. After `.unknownOutcome`, no more writes are taken.
+    func replaceState(
+        _ replace: @escaping @Sendable () throws(EngineError) -> (machine: MetadataStateMachine, view: EngineView)
+    ) async throws(EngineError) {
+        let result = await thread.runBlocking { [self] () -> EngineError? in
+            if let failure { return failure }
+            do throws(EngineError) {
+                let new = try replace()
+                machine.withLock { $0 = new.machine }
+                publication.publish(new.view)
+                return nil
+            } catch {
+                if error.code == .unknownOutcome { stop(error.detail) }
+                return error
+            }
+        }
+        if let error = result ?? EngineError(.unavailable, "the engine is stopping") { throw error }
+    }
+
     // MARK: The drainer
 
     private func drain() {
         while true {
-            let (batch, left) = proposals.withLock { ($0.queue.takeBatch(), $0.queue.count) }
+            let (batch, left) = proposals.withLock { ($0.takeBatch(), $0.queue.count) }
             metrics.queued(left)
             if batch.isEmpty { return }
             machine.withLock { write(batch, &$0) }

@@ -24,9 +24,11 @@ package final class LocalEngine: CoordinatedEngine {
     package let gates = WorkGates(timeoutMilliseconds: nil)
     package let workers: WorkerRunner
     package let keyValuePath: String
+    package let objectDataPath: String
+    package let reservedByteCount: UInt64
     package let fileSystem: any FileSystem
     let writer: GroupWriter
-    private let files: FileBodyStore
+    let files: FileBodyStore
     private let clock: @Sendable () -> UInt64
     private let afterClosing: @Sendable (_ areBodiesSwapped: Bool) -> Void
     private let closing = Mutex<Task<Void, Never>?>(nil)
@@ -41,6 +43,7 @@ package final class LocalEngine: CoordinatedEngine {
         let store = try Self.openStore(configuration)
         readThreads = NIOThreadPool(numberOfThreads: max(1, configuration.readThreadCount))
         do throws(EngineError) {
+            try StagedState(in: path, fileSystem).finish(in: store)
             let (machine, view) = try Self.load(store)
             let space = SpaceReserve(reservedByteCount: configuration.reservedByteCount) {
                 try? fileSystem.availableByteCount(at: path)
@@ -62,7 +65,9 @@ package final class LocalEngine: CoordinatedEngine {
         workers = WorkerRunner(clock: configuration.workerClock, logger: logger)
         self.store = store
         integrity = LocalIntegrity(store, files.damaged, configuration)
-        keyValuePath = path
+        (keyValuePath, objectDataPath, reservedByteCount) = (
+            path, configuration.objectDataPath, configuration.reservedByteCount
+        )
         clock = configuration.clock
         afterClosing = configuration.afterClosing
         self.fileSystem = fileSystem
@@ -87,7 +92,7 @@ package final class LocalEngine: CoordinatedEngine {
         } catch { throw EngineError(error) }
     }
 
-    private static func load(_ store: RocksDBStore) throws(EngineError) -> (machine: MetadataStateMachine, view: EngineView) {
+    static func load(_ store: RocksDBStore) throws(EngineError) -> (machine: MetadataStateMachine, view: EngineView) {
         var snapshot = store.makeSnapshot()
         var machine: MetadataStateMachine
         do throws(MetadataStoreFailure) {

@@ -109,7 +109,8 @@ package final class ReplicatedEngine: CoordinatedEngine {
         }
         let bodies = ReplicatedBodyStore(keeper, requirement: configuration.writeLevel == .all ? .all : .majority)
         replicatedBodies = bodies
-        restorer = SnapshotRestorer(node, bodies: bodies, keyValuePath: path, fileSystem: fileSystem, logger: logger)
+        restorer = SnapshotRestorer(
+            ClusterTarget(node: node, bodies: bodies), keyValuePath: path, fileSystem: fileSystem, logger: logger)
         publication = node.publication
         deadlines = DeadlineClock(node.publication, clock: configuration.clock())
         outside = BodyRouter(
@@ -175,7 +176,7 @@ package final class ReplicatedEngine: CoordinatedEngine {
         afterClosing(files.store.release())
     }
 
-    /// The last entry of the log that reads on this node see; nil once it is closed.
+    /// The index of the state that reads on this node see (`IndexShift`); nil once it is closed.
     package var appliedIndex: UInt64? { publication.appliedIndex }
 
     package var answer: EngineAnswer {

@@ -72,6 +72,8 @@ final class Applier: Sendable {
     private let state: Mutex<State>
     /// `state.store`, for the Raft loop and the metrics, which must not wait for a batch.
     private let currentStore: Mutex<RocksDBStore>
+    /// That of the published view. Held while a view with another one is published.
+    private let publishedShift: Mutex<IndexShift>
     private let attempts = Mutex(InlineAttempts())
     private let thread = Mutex<PlainThread?>(nil)
 
@@ -82,6 +84,7 @@ final class Applier: Sendable {
     ) {
         state = Mutex(State(store: store, machine: machine))
         currentStore = Mutex(store)
+        publishedShift = Mutex(machine.restore.shift)
         self.storage = storage
         proposer = Proposer(node: configuration.nodeID, start: start)
         supportedVersion = configuration.replica.version
@@ -146,8 +149,14 @@ final class Applier: Sendable {
         store.close()
     }
 
-    /// What readers see; nil once it is closed.
-    var published: AppliedRecord? { publication.applied }
+    /// The last entry that readers see, and the digest there; nil once it is closed.
+    var published: AppliedRecord? {
+        publishedShift.withLock { shift in
+            publication.applied.map { AppliedRecord(index: shift.entry(reaching: $0.index).rawValue, digest: $0.digest) }
+        }
+    }
+
+    var shift: IndexShift { publishedShift.withLock { $0 } }
 
     /// Keeps readers from the store, or lets them back. The bodies could not be compared with it meanwhile.
     func withhold(_ isWithheld: Bool) {
@@ -373,7 +382,11 @@ final class Applier: Sendable {
         let (snapshot, applied, restore) = state.withLock { state in
             (state.store.makeSnapshot(), state.machine.applied, state.machine.restore)
         }
-        publication.publish(try EngineView(reading: snapshot, applied: applied))
+        let view = try EngineView(reading: snapshot, applied: applied)
+        publishedShift.withLock { shift in
+            shift = restore.shift
+            publication.publish(view)
+        }
         bodies.ledger.stateReplaced()
         bodies.hold.apply(restore)
     }

@@ -38,7 +38,8 @@ extension RaftNode: LeaderLink {
 
     /// Readers do not count, because no cluster is ever promoted from their state.
     package func indexAppliedByAll() async -> UInt64 {
-        await status().peers.filter { $0.profile.role == .member }.map { $0.appliedIndex ?? 0 }.min() ?? 0
+        let entry = await status().peers.filter { $0.profile.role == .member }.map { $0.appliedIndex ?? 0 }.min() ?? 0
+        return applier.shift.stateIndex(of: LogIndex(entry))
     }
 
     package func ask(_ question: LeaseQuestion) async -> LeaseAnswer? {

@@ -75,8 +75,10 @@ package struct FormerStateExport: Sendable {
     private func write(_ state: FormerState, _ request: BackupRequest, program: String) async throws -> BackupFile {
         let (store, cluster) = (state.store, BackupHeader.Cluster(of: state.machine.state))
         if state.machine.outside != nil, state.committed < state.machine.appliedIndex {
-            let version = state.machine.state.version
-            try StateAmendment.apply([.branch(.random(), committed: state.committed.rawValue, version: version)], to: store)
+            let (version, committed) = (
+                state.machine.state.version, state.machine.restore.shift.stateIndex(of: state.committed)
+            )
+            try StateAmendment.apply([.branch(.random(), committed: committed, version: version)], to: store)
         }
         let folder = "\(bodiesPath)/\(ObjectDataStore.formerBodiesName)"
         defer { try? node.fileSystem.removeAll(folder) }

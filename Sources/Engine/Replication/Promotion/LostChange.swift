@@ -55,24 +55,26 @@ extension FormerState {
     fileprivate func listChanges(after shared: LogIndex, _ visit: (LogIndex, LostChange) throws -> Void) throws -> [String] {
         guard shared < machine.appliedIndex else { return [] }
         let reader = MetadataReader(store.makeSnapshot(), tier: .all)
-        let history = try reader.changeHistory()
+        let (history, shift) = (try reader.changeHistory(), machine.restore.shift)
+        let after = shift.stateIndex(of: shared)
         // With the history's id, the feed accepts a position from before this cluster's own promotion.
-        var listing = ListChanges(after: CommitPosition(index: shared.rawValue, offset: .max), history: history?.id ?? 0)
+        var listing = ListChanges(after: CommitPosition(index: after, offset: .max), history: history?.id ?? 0)
         var doubts: [String] = []
-        if let start = history?.start, start > CommitPosition(index: shared.next.rawValue, offset: 0) {
-            doubts.append("The change feed begins at entry \(start.index). Earlier changes are not listed.")
+        if let start = history?.start, start > CommitPosition(index: after + 1, offset: 0) {
+            doubts.append(
+                "The change feed begins at entry \(shift.entry(reaching: start.index)). Earlier changes are not listed.")
             listing.after = nil
         }
         if history?.id == 0 { return doubts }
         var entry: (index: UInt64, requests: [UInt32: MetadataChange]) = (0, [:])
         while true {
-            let page = try reader.changes(listing, upTo: machine.appliedIndex.rawValue)
+            let page = try reader.changes(listing, upTo: machine.applied.index)
             for change in page.changes {
-                let position = change.position
-                if entry.index != position.index { entry = (position.index, requests(at: LogIndex(position.index))) }
+                let (position, index) = (change.position, shift.entry(reaching: change.position.index))
+                if entry.index != position.index { entry = (position.index, requests(at: index)) }
                 let version = try? Self.version(of: change.record, reader)
                 let lost = LostChange(change.record, request: entry.requests[position.offset], version: version)
-                try visit(LogIndex(position.index), lost)
+                try visit(index, lost)
             }
             if page.isLast { return doubts }
             listing.after = page.end

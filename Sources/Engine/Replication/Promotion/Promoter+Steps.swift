@@ -160,7 +160,7 @@ extension Promoter {
     ///
     /// - Returns: the end of the log, or the entry before the first restore whose file no survivor has.
     private func stageRestores(_ own: MemberReport, from survivors: [NodeID]) async throws -> LogEnd {
-        var last = max(own.applied, LogIndex(engine.appliedIndex ?? 0))
+        var last = max(own.applied, LogIndex(node.applier.published?.index ?? 0))
         while last < own.end.index {
             let entries = try await blocking { [last] in
                 try $0.writer.entries(from: last.next, through: own.end.index, byteCountMax: TailReplay.readByteCountMax)
@@ -259,8 +259,10 @@ extension Promoter {
         }
         if isCovered == true, state.version >= .oldestServed, state.topology.claims(whenRemoving: succession.founder) { return }
         guard let outside else { return }
+        let shift = state.restore.shift
         let claim = PromotionClaim(
-            of: outside, at: succession.fork.index.rawValue, committed: succession.committed.rawValue, for: succession.lineage)
+            of: outside, at: shift.stateIndex(of: succession.fork.index), committed: shift.stateIndex(of: succession.committed),
+            for: succession.lineage)
         guard let obstacle = await claim.take(engine.outside.settings, node.logger) else { return }
         throw RaftNodeError.promotion(
             "the bodies in outside stores cannot be claimed (\(obstacle)). Add --without-claim only if the other nodes, which could delete them, are stopped for good (docs/troubleshooting/claims.md)"

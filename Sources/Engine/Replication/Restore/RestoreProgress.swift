@@ -49,10 +49,8 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
     case file(BackupError)
     /// Another one is being restored by this node.
     case busy(path: String)
-    /// A member runs a release that could not read the file's records.
+    /// A member runs a release that could not read the file's records, or count on from its index.
     case version(UInt32, needed: UInt32)
-    /// The file was made of a state that is further than this log.
-    case younger(path: String, index: UInt64, applied: UInt64)
     /// It would remove a locked version, or weaken its lock.
     case locked(path: String, LockConflict)
     case noRoom([(node: UInt64, shortage: NodeRoom.Shortage)])
@@ -96,9 +94,6 @@ package enum RestoreError: Error, Sendable, CustomStringConvertible {
         case .version(let version, let needed):
             return
                 "the cluster is at version \(version), but this restore requires version \(needed). Upgrade all members, and remove any cluster_version_max limit."
-        case .younger(let path, let index, let applied):
-            return
-                "\(path) contains the log up to entry \(index), but this cluster's log is only at \(applied): new versions would be mistaken for older ones. Create a new cluster from the file with `rustfs-metadata restore`."
         case .locked(let path, let conflict): return Self.text(path, conflict, naming: "")
         case .noRoom(let shortages):
             let list = shortages.map { "node \($0.node) \($0.shortage)" }.joined(separator: "; ")

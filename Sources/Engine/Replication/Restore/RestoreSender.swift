@@ -16,13 +16,10 @@ struct RestoreSender: Sendable {
     private static let bodyOverheadByteCount: UInt64 = 4 << 10
     /// Sent bodies that a failed restore deletes at once. The search for orphans finds the others.
     static let discardCountMax = 100_000
-    /// For so long a member may take to say what it has; it may be behind by so much.
-    static let memberMilliseconds: UInt64 = 15_000
     private static let tooFewReceivers = RestoreError.refused(
         EngineError(.unavailable, "too few members have received the data that the snapshot needs"))
 
-    let node: RaftNode
-    let bodies: ReplicatedBodyStore
+    let target: any RestoreTarget
     let saved: ExportedState
     let pageBodyCount: Int
     let threads: NIOThreadPool
@@ -35,7 +32,7 @@ struct RestoreSender: Sendable {
     ) async throws(RestoreError) {
         let (missingCount, lacking) = try await countMissing(&attempt)
         let keepers = attempt.members
-        try await node.requireRoom { member in
+        try await target.requireRoom { member in
             let byteCount = keepers.contains(member) ? lacking[member, default: 0] + file.stateByteCount : 0
             return NodeRoom.Need(stateByteCount: file.stateByteCount, bodyByteCount: byteCount)
         }
@@ -102,7 +99,7 @@ struct RestoreSender: Sendable {
     private func ask(
         about ids: [BodyID], _ attempt: inout RestoreAttempt
     ) async throws(RestoreError) -> (missing: [BodyID], answers: [(node: NodeID, holds: [Bool])]) {
-        let answers = await node.bodies.holdings(ids, of: attempt.members, for: attempt.id, within: Self.memberMilliseconds)
+        let answers = await target.holdings(ids, of: attempt.members, for: attempt.id)
         let missing = attempt.heard(answers, about: ids)
         guard !attempt.hasTooManyHolders else {
             throw .refused(
@@ -124,7 +121,7 @@ struct RestoreSender: Sendable {
         defer { attempt.sent = sent }
         try await forEachBody(&attempt) { body, isMissing, _ async throws(RestoreError) in
             if damaged.contains(body.id) { return }
-            if !isMissing, await (try? bodies.makeReader(for: .backup).verify(body, 0..<body.length)) != nil {
+            if !isMissing, await (try? target.bodyStore.makeReader(for: .backup).verify(body, 0..<body.length)) != nil {
                 return did(Int(clamping: body.length))
             }
             if isMissing, sent.count < Self.discardCountMax { sent.append(body.id) }
@@ -169,7 +166,7 @@ struct RestoreSender: Sendable {
         copyOf id: BodyID?, _ read: () async throws(RestoreError) -> [UInt8]?
     ) async throws(RestoreError) -> StoredBody {
         let writer: any ObjectBodyWriter
-        do throws(EngineError) { writer = try await bodies.makeWriter(restoring: id) } catch { throw .refused(error) }
+        do throws(EngineError) { writer = try await target.makeWriter(restoring: id) } catch { throw .refused(error) }
         do throws(RestoreError) {
             while let bytes = try await read() {
                 if Task.isCancelled { throw .stopped }

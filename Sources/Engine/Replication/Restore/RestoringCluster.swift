@@ -1,6 +1,5 @@
 import Backup
 import BodyIdentity
-import BodyReplication
 import Engines
 import MetadataState
 import Raft
@@ -9,13 +8,13 @@ import Synchronization
 
 /// The members, as the proof of one restore sees them.
 final class RestoringCluster: RunningCluster {
-    private let engine: ReplicatedEngine
-    private let bodies: ReplicatedBodyStore
+    private let engine: any CoordinatedEngine
+    private let target: any RestoreTarget
     private let members: [NodeID]
     private let state: Mutex<RestoreAttempt>
 
-    init(_ engine: ReplicatedEngine, _ bodies: ReplicatedBodyStore, _ attempt: RestoreAttempt) {
-        (self.engine, self.bodies, members) = (engine, bodies, attempt.members)
+    init(_ engine: any CoordinatedEngine, _ target: any RestoreTarget, _ attempt: RestoreAttempt) {
+        (self.engine, self.target, members) = (engine, target, attempt.members)
         state = Mutex(attempt)
     }
 
@@ -25,8 +24,7 @@ final class RestoringCluster: RunningCluster {
     func view() async throws(EngineError) -> EngineView { try await engine.view(.linearizable) }
 
     func holdings(of ids: [BodyID]) async -> [BodyHolding] {
-        let answers = await engine.node.bodies.holdings(
-            ids, of: attempt.members, for: attempt.id, within: RestoreSender.memberMilliseconds)
+        let answers = await target.holdings(ids, of: attempt.members, for: attempt.id)
         let missing = Set(state.withLock { $0.heard(answers, about: ids) })
         let silent = members.filter { member in !answers.contains { $0.node == member } }.map(\.rawValue)
         return ids.enumerated().map { place, id in
@@ -34,10 +32,10 @@ final class RestoringCluster: RunningCluster {
         }
     }
 
-    func makeReader() -> any StoredBodyReader { bodies.makeReader(for: .backup) }
+    func makeReader() -> any StoredBodyReader { target.bodyStore.makeReader(for: .backup) }
 
     func makeWriter(for id: BodyID) async throws(EngineError) -> any ObjectBodyWriter {
         state.withLock { if $0.sent.count < RestoreSender.discardCountMax { $0.sent.append(id) } }
-        return try await bodies.makeWriter(restoring: id)
+        return try await target.makeWriter(restoring: id)
     }
 }

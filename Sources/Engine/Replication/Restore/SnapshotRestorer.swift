@@ -1,18 +1,18 @@
 import Backup
 import BodyIdentity
 import BodyReplication
-import Engines
-import FileAccess
+package import Engines
+package import FileAccess
 import Glibc
 import KeyValueStore
-import Logging
+package import Logging
 package import MetadataState
 import NIOPosix
 import Raft
 import ReplicaCore
 import Synchronization
 
-/// Replaces the state of the running cluster by that of a snapshot file on this node, one at a time.
+/// Replaces the state of the running cluster or single node by that of a snapshot file on this node, one at a time.
 ///
 /// ```
 ///   verify ─► begin (no file is deleted from here on) ─► proof ─► send bodies ─► keep revocations, send the state ─► replace
@@ -31,32 +31,33 @@ package final class SnapshotRestorer: Sendable {
         var skipsLost = false
         var makeKeyProbe: @Sendable () -> (any KeyProbe)? = { nil }
         var merger: (any AccessMerger)?
-        weak var engine: ReplicatedEngine?
+        var engine: @Sendable () -> (any CoordinatedEngine)? = { nil }
     }
 
-    /// For the beginning and the end.
-    private static let stepMilliseconds: UInt64 = 30_000
     private static let cancelRetrySeconds = 1
-    /// Each replica makes a store of the file, and this one before it knows that it was done.
-    private static let replaceMilliseconds: UInt64 = 3_600_000
 
-    private let node: RaftNode
-    private let bodies: ReplicatedBodyStore
-    private let keyValuePath: String
-    private let fileSystem: any FileSystem
+    private let target: any RestoreTarget
+    package let keyValuePath: String
+    package let fileSystem: any FileSystem
     private let logger: Logger
     private let state = Mutex(State())
 
-    init(_ node: RaftNode, bodies: ReplicatedBodyStore, keyValuePath: String, fileSystem: any FileSystem, logger: Logger) {
-        self.node = node
-        self.bodies = bodies
+    init(_ target: any RestoreTarget, keyValuePath: String, fileSystem: any FileSystem, logger: Logger) {
+        self.target = target
         self.keyValuePath = keyValuePath
         self.fileSystem = fileSystem
         self.logger = logger
     }
 
+    /// Close it before the engine.
+    package convenience init(_ engine: LocalEngine, logger: Logger) {
+        self.init(
+            SingleNodeTarget(engine: engine), keyValuePath: engine.keyValuePath, fileSystem: engine.fileSystem, logger: logger)
+        state.withLock { $0.engine = { engine } }
+    }
+
     /// Before the first restore. The engine knows which versions are locked, and until when.
-    func attach(to engine: ReplicatedEngine) { state.withLock { $0.engine = engine } }
+    func attach(to engine: ReplicatedEngine) { state.withLock { $0.engine = { [weak engine] in engine } } }
 
     /// Each restore makes its own probe. Without one, the keys of encrypted objects stay untried.
     package func tryKeys(with make: @escaping @Sendable () -> (any KeyProbe)?) { state.withLock { $0.makeKeyProbe = make } }
@@ -99,7 +100,7 @@ package final class SnapshotRestorer: Sendable {
     }
 
     /// Returns when nothing is under way. What has been proposed has its outcome when the node is closed.
-    func close() async {
+    package func close() async {
         cancel()
         _ = await state.withLock { $0.task }?.value
     }
@@ -183,15 +184,9 @@ package final class SnapshotRestorer: Sendable {
             progress.id = file.end.id
             progress.byteCount = file.header.fileByteCount + (base?.header.fileByteCount ?? 0)
         }
-        let status = await node.status()
-        // Below `oldestServed`, the steps of the restore wait like any write.
-        let (version, needed) = (max(status.version, ClusterVersion.oldestServed.rawValue), file.header.stateVersion)
-        guard version >= needed else { throw .version(status.version, needed: needed) }
-        guard file.header.index <= status.applied.index else {
-            throw .younger(path: path, index: file.header.index, applied: status.applied.index)
-        }
-        let (own, keepers, byteCount) = (node.identity.node, await node.bodies.members().members, file.stateByteCount)
-        try await node.requireRoom { member in
+        try await requireVersion(for: file)
+        let (own, keepers, byteCount) = (target.ownID, await target.members().members, file.stateByteCount)
+        try await target.requireRoom { member in
             NodeRoom.Need(
                 stateByteCount: byteCount, bodyByteCount: member == own || keepers.contains(member) ? byteCount : 0,
                 copyByteCount: member == own ? byteCount : 0)
@@ -210,20 +205,32 @@ package final class SnapshotRestorer: Sendable {
         return try result.get()
     }
 
+    private func requireVersion(for file: OpenedBackup) async throws(RestoreError) {
+        guard file.header.index <= IndexShift.restoredIndexMax else {
+            throw .refused(EngineError(.invalidArgument, "the snapshot's index, \(file.header.index), is impossibly high"))
+        }
+        // This also waits until a new cluster has agreed on its version.
+        let isAhead = try await file.header.index > runningView().applied.index
+        let needed = max(file.header.stateVersion, isAhead ? ClusterVersion.safeDefaults.rawValue : 0)
+        let version = await target.standing().version.rawValue
+        guard version >= needed else { throw .version(version, needed: needed) }
+    }
+
     private func restore(
         _ file: OpenedBackup, _ base: OpenedBackup?, _ state: ExportedState, damaged: Set<BodyID>, on threads: NIOThreadPool
     ) async throws(RestoreError) -> RestoredSnapshot {
         var summary = file.summary
         summary.hasPausedLifecycle = try await blocking(threads) { () throws(BackupError) in try state.hasLifecycleRules() }
         let id = RestoreID(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        let skipsLost = self.state.withLock { $0.skipsLost }
         var proof: RestoreProof?
         var (mayBeReplaced, isAmended, revocations) = (false, false, [Revocation]())
-        var attempt = RestoreAttempt(id, in: await node.bodies.members())
+        var attempt = RestoreAttempt(id, in: await target.members())
         var result = Result<UInt64, RestoreError>.failure(.stopped)
         steps: while let step = attempt.step {
             switch step {
             case .propose(let change):
-                let outcome = await propose(change)
+                let outcome = await target.perform(change, restoring: state)
                 attempt.proposed(outcome)
                 if case .cancel = change {
                     if attempt.step == step, await !waitToRetry(outcome) { break steps }
@@ -236,21 +243,37 @@ package final class SnapshotRestorer: Sendable {
             case .prepare:
                 do throws(RestoreError) {
                     let sender = RestoreSender(
-                        node: node, bodies: bodies, saved: state, pageBodyCount: self.state.withLock { $0.pageBodyCount },
+                        target: target, saved: state, pageBodyCount: self.state.withLock { $0.pageBodyCount },
                         threads: threads, enter: { self.enter($0, byteCount: $1) }, did: { self.did($0) })
                     if proof == nil {
                         proof = try await prove(file, state, damaged: damaged, &attempt, &summary, on: threads)
                         try await sender.prepareBodies(file, base, damaged: damaged, &attempt)
+                        let running = try await runningView()
+                        isAmended = try await blocking(threads) { () throws(BackupError) in
+                            try state.leaveRevisionGap(replacing: running)
+                        }
+                    }
+                    let isAlone = await target.pauseIfAlone()
+                    if isAlone {
+                        // No log has watched for new locks.
+                        let locked = try await checkLocks(file, state, excusing: skipsLost ? proof : nil, on: threads)
+                        let listed = Set(summary.lost)
+                        summary.lost += locked.filter { !listed.contains($0) }
                     }
                     // As late as possible, because the next change of access makes it necessary again.
                     let (kept, index) = try await keepAccess(in: state, of: file, on: threads)
                     isAmended = isAmended || proof?.isAmended == true || !kept.amendments.isEmpty
                     let listed = Set(revocations)
                     revocations += kept.revocations.filter { !listed.contains($0) }
-                    let byteCount = try await sender.prepareState(file, isAmended: isAmended, accessIndex: index, &attempt)
-                    _ = await threads.runBlocking { [fileSystem] in state.discardRepacked(fileSystem) }
+                    var byteCount = file.stateByteCount
+                    if isAlone {
+                        attempt.preparedAlone()
+                    } else {
+                        byteCount = try await sender.prepareState(file, isAmended: isAmended, accessIndex: index, &attempt)
+                        _ = await threads.runBlocking { [fileSystem] in state.discardRepacked(fileSystem) }
+                    }
                     // The upload and the unpacked copy stay, because the log may ask for another round.
-                    try await node.requireRoom { _ in NodeRoom.Need(stateByteCount: byteCount) }
+                    try await target.requireRoom { _ in NodeRoom.Need(stateByteCount: byteCount) }
                     if Task.isCancelled { throw RestoreError.stopped }
                     enter(.applying)
                 } catch {
@@ -258,8 +281,7 @@ package final class SnapshotRestorer: Sendable {
                     attempt.failed()
                 }
             case .discard(let ids):
-                node.bodies.discardEverywhere(ids)
-                node.bodies.ledger.discarded(ids)
+                target.discard(ids)
                 attempt.discarded()
             }
         }
@@ -275,22 +297,24 @@ package final class SnapshotRestorer: Sendable {
     private func keepAccess(
         in saved: ExportedState, of file: OpenedBackup, on threads: NIOThreadPool
     ) async throws(RestoreError) -> (KeptAccess, LogIndex) {
-        let engine = try attachedEngine()
-        let status = await node.status()
-        let view: EngineView
-        do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
-        let merger = state.withLock { $0.merger }
+        let (version, cluster) = await target.standing()
+        let (view, merger) = (try await runningView(), state.withLock { $0.merger })
+        // Single nodes have no id.
+        let isSameCluster = cluster != nil && file.header.cluster?.id == cluster
         let kept = try await blocking(threads) { () throws(BackupError) in
-            try saved.keepAccess(
-                of: view, restoring: file, isSameCluster: file.header.cluster?.id == status.cluster, merger: merger)
+            try saved.keepAccess(of: view, restoring: file, isSameCluster: isSameCluster, merger: merger)
         }
-        let isGuarded = status.version >= ClusterVersion.safeDefaults.rawValue
-        return (kept, isGuarded ? LogIndex(max(1, view.applied.index)) : .zero)
+        return (kept, version >= .safeDefaults ? max(LogIndex(1), target.entry(of: view)) : .zero)
     }
 
-    private func attachedEngine() throws(RestoreError) -> ReplicatedEngine {
-        guard let engine = state.withLock({ $0.engine }) else { throw .stopped }
+    private func attachedEngine() throws(RestoreError) -> any CoordinatedEngine {
+        guard let engine = state.withLock({ $0.engine })() else { throw .stopped }
         return engine
+    }
+
+    private func runningView() async throws(RestoreError) -> EngineView {
+        let engine = try attachedEngine()
+        do throws(EngineError) { return try await engine.view(.linearizable) } catch { throw .refused(error) }
     }
 
     /// If it fails, it takes back what it has put into outside stores.
@@ -302,7 +326,7 @@ package final class SnapshotRestorer: Sendable {
         enter(.comparing, byteCount: stores.reduce(file.header.figures.bodyBytes) { $0 &+ $1.bodies.bytes })
         let engine = try attachedEngine()
         let (skipsLost, keys, pageCount) = state.withLock { ($0.skipsLost, $0.makeKeyProbe, $0.pageBodyCount) }
-        let cluster = RestoringCluster(engine, bodies, attempt)
+        let cluster = RestoringCluster(engine, target, attempt)
         defer { attempt = cluster.attempt }
         var proof: RestoreProof
         do throws(BackupError) {
@@ -337,10 +361,8 @@ package final class SnapshotRestorer: Sendable {
     private func checkLocks(
         _ file: OpenedBackup, _ saved: ExportedState, excusing proof: RestoreProof?, on threads: NIOThreadPool
     ) async throws(RestoreError) -> [LostObject] {
-        let engine = try attachedEngine()
-        let view: EngineView
-        do throws(EngineError) { view = try await engine.view(.linearizable) } catch { throw .refused(error) }
-        let passed = engine.passedMilliseconds
+        let view = try await runningView()
+        let passed = try attachedEngine().passedMilliseconds
         func requireLost(_ conflicts: [LockConflict], isFinal: Bool) async throws(RestoreError) {
             let lost: Set<BodyID>
             do throws(BackupError) {
@@ -379,19 +401,11 @@ package final class SnapshotRestorer: Sendable {
         return true
     }
 
-    private func propose(_ step: RestoreStep) async -> ProposalOutcome {
-        let node = node
-        let milliseconds = if case .replace = step { Self.replaceMilliseconds } else { Self.stepMilliseconds }
-        return await withCheckedContinuation { caller in
-            node.propose(step.encoded(), kind: .restore, level: .majority, timeoutMilliseconds: milliseconds) {
-                caller.resume(returning: $0)
-            }
-        }
-    }
-
     private static func entry(of outcome: ProposalOutcome) -> Result<UInt64, RestoreError> {
         switch (outcome, outcome.result) {
         case (.committed(let index, .change(.success)), _): return .success(index.rawValue)
+        case (.committed(_, .change(.failure(let error))), _) where error.code == .unknownOutcome:
+            return .failure(.unknown(error))
         case (.committed(_, .change(.failure(let error))), _), (.refused, .failure(let error)): return .failure(.refused(error))
         case (.unknown, .failure(let error)): return .failure(.unknown(error))
         case (.committed, _), (.accepted, _), (.refused, _), (.unknown, _):

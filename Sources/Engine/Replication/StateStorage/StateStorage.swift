@@ -103,6 +103,10 @@ package final class StateStorage: Sendable {
         try removeUnfinished(pointer)
         let path = storePath(pointer)
         let store = try openStore(at: path)
+        // The node may have been alone, and in the middle of a restore.
+        do throws(EngineError) { try StagedState(in: paths.keyValue, fileSystem).finish(in: store) } catch {
+            throw .damaged(path: path, reason: error.detail)
+        }
         let state: ReplicatedState
         do throws(MetadataStoreFailure) {
             state = try ReplicatedStateMachine(loading: store.makeSnapshot()).state

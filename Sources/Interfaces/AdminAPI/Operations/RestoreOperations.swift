@@ -20,7 +20,7 @@ extension AdminRoute {
                 .notFound, "NoRestore", "No restore has been requested since this node started. POST to this path to start one."
             )
         }
-        if restore.state == .done, let all = (try? call.node)?.replicated?.restorer.progress?.revocations, !all.isEmpty {
+        if restore.state == .done, let all = (try? call.node)?.restorer.progress?.revocations, !all.isEmpty {
             restore.revokedCount = all.count
             restore.revoked = all.dropFirst(first).prefix(RevocationDocument.pageCountMax).map {
                 RevocationDocument(kind: $0.kind, account: $0.account, name: $0.name, outcome: $0.outcome.rawValue)

@@ -22,14 +22,12 @@ struct UploadedFiles: Sendable {
     private var basePath: String { path + RestoreDocument.baseSuffix }
 
     init(byteCount: UInt64, baseByteCount: UInt64, on node: AdministeredNode) throws(AdminError) {
-        guard let engine = node.replicated else { throw .restoreNeedsCluster }
-        if let progress = engine.restorer.progress, case .running = progress.state {
+        if let progress = node.restorer.progress, case .running = progress.state {
             throw AdminError(.conflict, "Busy", "\(RestoreError.busy(path: progress.path))")
         }
-        let source = engine.backupSource
         requests = SnapshotRequests(node: node)
-        (fileSystem, directory) = (source.fileSystem, source.keyValuePath)
-        path = ExportedCheckpoints.makePath(in: source.keyValuePath)
+        (fileSystem, directory) = (node.restorer.fileSystem, node.restorer.keyValuePath)
+        path = ExportedCheckpoints.makePath(in: directory)
         (self.byteCount, self.baseByteCount) = (byteCount, baseByteCount)
     }
 

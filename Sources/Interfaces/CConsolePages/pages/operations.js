@@ -96,8 +96,7 @@ export async function snapshots(_, signal) {
   ], "Restore", () => admin("POST", "/metadata/restores", {path})), {isDangerous: true});
   return [head("Snapshots"), follow(signal, draw), h(
     "div.columns", card("Create", null, h("p.quiet", "A snapshot is a full backup. Copy it to another machine. Also keep the configuration and its secrets, which a restore needs."), create, written),
-    card("Restore", null, node.cluster ? [h("p.quiet", "A restore replaces the state of the whole cluster."), restore, restored]
-      : [h("p", "To restore a single node, stop it and restore into an empty directory:"), code("rustfs-metadata restore --help")]))];
+    card("Restore", null, h("p.quiet", `A restore replaces the state of ${node.cluster ? "the whole cluster" : "this node"}.`), restore, restored))];
 }
 
 function progress(work, doneWord) {

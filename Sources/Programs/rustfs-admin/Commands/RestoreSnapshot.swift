@@ -5,7 +5,7 @@ import SnapshotLocations
 
 struct RestoreSnapshot: AdminCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Replace the state of the running cluster with a snapshot file.",
+        commandName: "restore", abstract: "Replace the state of the running cluster or single node with a snapshot file.",
         discussion:
             "With --from, the snapshot is uploaded to the first --endpoint, which needs room for a temporary copy, and always requires the admin token or a client certificate. Everything written after the snapshot is lost, including new users and keys, but access that was revoked since stays revoked and is listed. The members and their addresses do not change. The restore is rejected if an object would be unreadable, or if it would remove a locked version or weaken its lock. Restored lifecycle rules are paused."
     )

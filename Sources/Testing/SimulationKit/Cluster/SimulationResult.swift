@@ -50,6 +50,8 @@ package struct SimulationStatistics: Hashable, Sendable {
     /// the place of its own.
     package var restoreCount = 0
     package var restoredCount = 0
+    /// Those of them whose file came from a longer log.
+    package var shiftCount = 0
     package var refusedRestoreCount = 0
     package var replacementCount = 0
     /// Turns in which a replica handled several events, and messages that waited until a tick.
@@ -77,7 +79,7 @@ package struct SimulationStatistics: Hashable, Sendable {
     package var restores: String {
         guard restoreCount > 0 else { return "" }
         return
-            "; restores begun \(restoreCount), in effect \(restoredCount), refused \(refusedRestoreCount), states replaced \(replacementCount)"
+            "; restores begun \(restoreCount), in effect \(restoredCount) (\(shiftCount) from a longer log), refused \(refusedRestoreCount), states replaced \(replacementCount)"
     }
 
     /// Of a rolling upgrade, likewise.
@@ -114,6 +116,7 @@ package struct SimulationStatistics: Hashable, Sendable {
             \.eventCount, \.committedCount, \.leaderCount, \.faultCount, \.restartCount, \.installCount, \.rebuildCount,
             \.acknowledgedCount, \.refusedCount, \.unknownCount, \.readCount, \.comparisonCount, \.undecidedCount,
             \.uploadCount, \.lostUploadCount, \.refusedBodyCount, \.fetchCount, \.abandonCount, \.restoreCount, \.restoredCount,
+            \.shiftCount,
             \.refusedRestoreCount, \.replacementCount, \.sharedTurnCount, \.deferredCount, \.upgradeCount,
         ]
         for count in counts { self[keyPath: count] += other[keyPath: count] }

@@ -17,10 +17,11 @@ final class ControlsOracle {
     var now: UInt64 = 0
     private(set) var state = ControlledState()
     private(set) var events: [ControlEvent: Int] = [:]
-    /// The timestamps of entries by their index. They say when a version was replaced,
+    /// The timestamps of entries by the state's index. They say when a version was replaced,
     /// whatever the record of its successor claims.
     private(set) var entryTimes: [UInt64: UInt64] = [:]
     private var index = LogIndex.zero
+    private var stateIndex: UInt64 = 0
     private let tally: InvariantTally
 
     init(dayMilliseconds: UInt64, tally: InvariantTally) { (self.dayMilliseconds, self.tally) = (dayMilliseconds, tally) }
@@ -46,7 +47,8 @@ final class ControlsOracle {
         guard changes.contains(where: { !Workload.buckets.contains($0.bucket?.name ?? "") }) else { return }
         index = entry.index
         let before = exchange(&state, with: try ControlledState(reference.snapshot))
-        entryTimes[index.rawValue] = entry.operation?.timestamp
+        stateIndex = reference.stateIndex
+        entryTimes[stateIndex] = entry.operation?.timestamp
         count(outcome, of: changes[0])
         var expired = LifecycleTotals()
         for old in before.buckets {
@@ -126,7 +128,7 @@ final class ControlsOracle {
         _ old: Bucket, _ new: Bucket, _ changes: [MetadataChange], mark: UInt64?
     ) throws(InvariantViolation) {
         for key in ControlledState.keys where old.record.controls.hasLock {
-            guard let version = new[key].first, version.position.index == index.rawValue else { continue }
+            guard let version = new[key].first, version.position.index == stateIndex else { continue }
             let written = version.record.writtenMilliseconds
             try ensure(
                 .locksHold, written >= mark ?? 0 || written == ControlsWorkload.suppliedMilliseconds,

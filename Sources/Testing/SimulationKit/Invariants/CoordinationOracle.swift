@@ -91,7 +91,7 @@ final class CoordinationOracle {
             try settle(request.token, "takes effect at \(entry.index)")
             replies[request.token] = try? zip(operation.payload.changes, results).first { !$0.0.opType.isCheck }?.1.get()
         }
-        if let event = try tenants.applied(change, results[0], at: entry.index.rawValue, tally) { count(event) }
+        if let event = try tenants.applied(change, results[0], at: reference.stateIndex, tally) { count(event) }
         let before = try advance(to: reference)
         guard state.coordination != nil else { return }
         try checkLeases(before, change, at: entry.index)

@@ -26,7 +26,7 @@ final class OutsideOracle {
     /// The nodes that confirmed a move back, by the entry that began it.
     var keepers: [UInt64: [Int]] = [:]
     /// The most that a collector was told. A member below it has joined since, or is replaying its log.
-    var appliedByAll = LogIndex.zero
+    var appliedByAll: UInt64 = 0
     /// What held up the last complete round in each store.
     var reports: [String: String] = [:]
 
@@ -59,7 +59,7 @@ final class OutsideOracle {
             if references[copy.body]?.copy == copy { users.append("the committed state") }
             for node in members where node.isUp {
                 let reader = node.reader
-                guard try reader.appliedIndex() >= appliedByAll.rawValue else { continue }
+                guard try reader.appliedIndex() >= appliedByAll else { continue }
                 if try reader.bodyReference(copy.body)?.copy == copy { users.append("node \(node.number)") }
             }
             try tally.ensure(.namedCopiesAreWhole, users.isEmpty, "\(key) is deleted, although it is named by \(users)")

@@ -82,14 +82,15 @@ struct ReferenceFeed {
         _ snapshot: InMemorySnapshot, from first: LogIndex, upTo last: LogIndex
     ) throws(InvariantViolation) -> (ChangeHistory?, [ListedChange]) {
         let reader = MetadataReader(snapshot, tier: .all)
-        do throws(MetadataReadError) {
+        do {
             guard let history = try reader.changeHistory() else { return (nil, []) }
-            let first = max(first.rawValue, history.beginning.index)
+            let shift = try RestoreState(of: snapshot).shift
+            let (first, last) = (max(shift.stateIndex(of: first), history.beginning.index), shift.stateIndex(of: last))
             let after = first > history.start.index ? CommitPosition(index: first - 1, offset: .max) : nil
-            var page = try reader.changes(ListChanges(after: after), upTo: last.rawValue)
+            var page = try reader.changes(ListChanges(after: after), upTo: last)
             var changes = page.changes
             while !page.isLast {
-                page = try reader.changes(ListChanges(after: page.end, history: page.history), upTo: last.rawValue)
+                page = try reader.changes(ListChanges(after: page.end, history: page.history), upTo: last)
                 changes += page.changes
             }
             return (history, changes)

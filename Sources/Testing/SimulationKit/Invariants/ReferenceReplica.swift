@@ -64,6 +64,8 @@ struct ReferenceReplica {
     func effect(at index: LogIndex) -> Effect? { effects[index] }
 
     var state: ReplicatedState { machine.state }
+    var stateIndex: UInt64 { machine.applied.index }
+    var shift: IndexShift { machine.restore.shift }
     var snapshot: InMemorySnapshot { store.makeSnapshot() }
 
     /// - Parameter clients: who was told what; the results of others must not have been given up.
@@ -157,8 +159,11 @@ struct ReferenceReplica {
             throw InvariantViolation(
                 .restoresArePrepared, "entry \(entry.index) restores file \(replacement.file.id), which nobody has made")
         }
-        let next = InMemoryStore(checkpoint: checkpoint)
+        let (next, used) = (InMemoryStore(checkpoint: checkpoint), max(stateIndex, replacement.index.rawValue))
         let report = try machine.replaceMetadata(with: next, keeping: store.makeSnapshot(), at: entry)
+        try ensure(
+            .restoresArePrepared, stateIndex > used && machine.appliedIndex == entry.index,
+            "the restore at \(entry.index) leaves the state at index \(stateIndex), although \(used) has been used")
         store = next
         restored[replacement.restore] = entry.index
         return report

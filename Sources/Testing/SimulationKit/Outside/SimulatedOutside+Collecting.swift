@@ -11,11 +11,12 @@ extension SimulatedOutside {
         guard let state = node.process?.machine.outside, state[store: store] != nil else { return }
         let oracle = self.oracle
         let passed = node.clock.wallMilliseconds(at: now) + (isHealing ? 30 * LifecycleDay.real.milliseconds : 0)
-        let applied = simulation.healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
+        let entry = simulation.healthyMembers.map { $0.process?.machine.appliedIndex ?? .zero }.min() ?? .zero
+        let applied = node.process?.machine.restore.shift.stateIndex(of: entry) ?? 0
         oracle.appliedByAll = max(oracle.appliedByAll, applied)
         let round = CollectionRound(
             store: store, lineage: state.lineage, keepMilliseconds: keepMilliseconds, passed: passed,
-            appliedByAll: applied.rawValue, token: random.next(), limit: limit)
+            appliedByAll: applied, token: random.next(), limit: limit)
         try drive(ReservationExpiry.steps(before: passed - 400), in: store, on: node)
         let lasting = try lastingFault(of: store, on: node)
         let wrong = WrongAnswers(seed: random.next(), lasting: lasting, oracle)

@@ -182,7 +182,7 @@ final class SimulatedOutside: SimulatedFeature {
         case .confirm(let index):
             simulation.after(1...30, on: node) { [self] in
                 let keepers = reachableMembers(from: node).filter {
-                    $0.bodies[body.id] != nil && $0.process?.machine.appliedIndex ?? .zero >= LogIndex(index)
+                    $0.bodies[body.id] != nil && $0.process?.machine.applied.index ?? 0 >= index
                 }
                 oracle.keepers[index] = keepers.map(\.number)
                 // They may be too few, which the log must notice.

@@ -8,7 +8,7 @@ import ReplicaCore
 /// A snapshot file that an operator keeps: the state of one node at one moment.
 struct SimulatedBackup {
     var checkpoint: InMemoryStore.Checkpoint
-    /// The last entry that it contains.
+    /// That of its state.
     var index: LogIndex
     var digest: StateDigest
     /// What clients would read of it.

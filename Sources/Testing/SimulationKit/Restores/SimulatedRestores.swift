@@ -97,14 +97,30 @@ final class SimulatedRestores: SimulatedFeature {
         do {
             try node.store.createCheckpoint(at: name)
             guard let checkpoint = node.store.checkpoint(at: name), let values = try values(in: node.reader) else { return }
-            let backup = SimulatedBackup(
-                checkpoint: checkpoint, index: machine.appliedIndex, digest: machine.digest, values: values)
+            var backup = SimulatedBackup(
+                checkpoint: checkpoint, index: LogIndex(machine.applied.index), digest: machine.digest, values: values)
+            if backupCount.isMultiple(of: 2) { try moveAhead(&backup, at: machine.state.version) }
             if backups.count == SimulatedRestores.backupCountMax { backups.removeFirst() }
             backups.append(backup)
             if settings.hasOutside, simulation.outside.random.chance(2, in: 3) {
                 try simulation.outside.claim(node.reader, on: node)
             }
         } catch { throw InvariantViolation(.equalStates, "the state of node \(node.id) cannot be kept: \(error)") }
+    }
+
+    /// Makes it the backup of a sibling that has gone on in a lineage of its own, far beyond this cluster's log.
+    private func moveAhead(_ backup: inout SimulatedBackup, at version: ClusterVersion) throws {
+        let store = InMemoryStore(checkpoint: backup.checkpoint)
+        let lineage = OutsideID(high: 0x7369_626c_696e_67, low: backupCount)
+        try StateAmendment.apply([.branch(lineage, committed: backup.index.rawValue, version: version)], to: store)
+        var machine = try MetadataStateMachine(loading: store.makeSnapshot())
+        let transaction = store.makeTransaction()
+        machine.skip(to: machine.appliedIndex + backupCount << 20)
+        machine.finishBatch(in: transaction)
+        try store.commit(transaction, durability: .synced)
+        try store.createCheckpoint(at: "ahead")
+        guard let checkpoint = store.checkpoint(at: "ahead") else { preconditionFailure("a checkpoint has vanished") }
+        (backup.checkpoint, backup.index, backup.digest) = (checkpoint, LogIndex(machine.appliedIndex), machine.digest)
     }
 
     /// What clients would read; nil: not all is there yet that they count on.
@@ -243,6 +259,9 @@ final class SimulatedRestores: SimulatedFeature {
         switch (call.step, outcome) {
         case (.replace, .committed(_, .change(.success))):
             simulation.statistics.restoredCount += 1
+            if case .committed(let index, _) = outcome, simulation.checker?.reference.shift.start == index {
+                simulation.statistics.shiftCount += 1
+            }
             simulation.noteFault("restore \(number) is in effect")
             record(call, isKnown: true)
         case (.replace, .committed): simulation.statistics.refusedRestoreCount += 1

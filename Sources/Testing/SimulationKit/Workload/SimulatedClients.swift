@@ -114,9 +114,11 @@ final class SimulatedClients: SimulationPart {
         let consistency = workload.drawConsistency()
         let deadline = deadline(node)
         let token = begin(call)
-        let request = ReadRequest(token: token, consistency: consistency, minimumIndex: minimum, deadline: deadline)
+        var request = ReadRequest(token: token, consistency: consistency, minimumIndex: minimum, deadline: deadline)
         call.read = request
         workload.calls[token.rawValue] = call
+        // The checker counts entries, but a client knows only the index of the state.
+        if let shift = simulation.checker?.reference.shift { request.minimumIndex = LogIndex(shift.stateIndex(of: minimum)) }
         self.request(.read(request), node)
     }
 

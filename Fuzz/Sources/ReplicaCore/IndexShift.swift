@@ -1,0 +1,1 @@
+../../../Sources/Consensus/ReplicaCore/Restore/IndexShift.swift
