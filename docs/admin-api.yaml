@@ -254,7 +254,7 @@ paths:
         default: { $ref: "#/components/responses/Error" }
   /metadata/restores/upload:
     post:
-      summary: Upload a snapshot, and restore the whole cluster from it
+      summary: Upload a snapshot, and restore the whole cluster or single node from it
       description: |
         Needs the same credentials as a download, and a Content-Length. The node keeps a temporary copy in its kv_path, and
         responds once the restore has started. GET /metadata/restores reports the outcome.
@@ -278,7 +278,7 @@ paths:
         "200": { description: The progress of the restore, content: { application/json: { schema: { $ref: "#/components/schemas/Restore" } } } }
         default: { $ref: "#/components/responses/Error" }
     post:
-      summary: Restore the state of the whole cluster from a snapshot file
+      summary: Restore the state of the whole cluster or single node from a snapshot file
       description: >-
         The file must be on the machine of the node that receives the request. The node responds once the restore has started.
         The state does not change until the restore completes.
@@ -949,7 +949,7 @@ components:
               upload_id: { type: string }
               part_number: { type: integer, minimum: 1 }
               key_missing: { type: boolean, description: "Present if the object was kept, and only its encryption key is missing." }
-        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, YoungerCluster, BodiesMissing, BodiesCollected, KeysMissing, OutsideStore, ObjectLocked, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "The reason for the failure. With UnknownOutcome, the restore may have taken effect or may still do so. With any other code, nothing has changed." }
+        error_code: { type: string, enum: [InvalidFile, NoSpace, ClusterVersion, BodiesMissing, BodiesCollected, KeysMissing, OutsideStore, ObjectLocked, Refused, UnknownOutcome, Stopping, Busy, Failed], description: "The reason for the failure. With UnknownOutcome, the restore may have taken effect or may still do so. With any other code, nothing has changed." }
         error: { type: string, description: A human-readable reason for the failure. }
     Buckets:
       type: object
