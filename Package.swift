@@ -141,7 +141,8 @@ let package = Package(
             "Sources/Interfaces/AdminAPI",
             [
                 "Addresses", "AdminDocuments", "Authorization", "Backup", "BodyReplication", "Encryption", "Engines",
-                "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState", "Mirroring",
+                "Extraction", "Fairness", "FileAccess", "HTTP1Server", "IAM", "KeyManagement", "KeyValueStore", "MetadataState",
+                "Mirroring",
                 "PromotionCore", "Raft", "ReplicaCore", "Replication", "RequestLog", "S3API", "ServerSettings",
                 "SharedOperations",
                 "TLSCertificates", "Telemetry", "TextFormats", "Crypto", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
@@ -152,6 +153,13 @@ let package = Package(
         .systemLibrary(name: "CNGHTTP2", path: "Sources/Interfaces/CNGHTTP2", providers: [.apt(["libnghttp2-dev"])]),
         module("Sources/Interfaces/Doctor", ["AdminDocuments"]),
         module("Sources/Interfaces/FeedDelivery", ["Checksum", "Engines", "MetadataState", "Crypto"]),
+        module(
+            "Sources/Interfaces/Extraction",
+            [
+                "AdminDocuments", "Authorization", "Backup", "BodyIdentity", "Checksum", "Encryption", "Engines", "FileAccess",
+                "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "SharedOperations", "TextFormats", "Crypto",
+                "NIOCore", "NIOPosix",
+            ]),
         module(
             "Sources/Interfaces/GRPCAPI",
             [
@@ -234,7 +242,8 @@ let package = Package(
         program(
             "Sources/Programs/rustfs-admin",
             [
-                "AccessPolicy", "Addresses", "AdminDocuments", "Backup", "ConnectionFailures", "Doctor", "Migration",
+                "AccessPolicy", "Addresses", "AdminDocuments", "Authorization", "Backup", "ConnectionFailures", "Doctor",
+                "Engines", "Extraction", "MetadataState", "Migration", "SharedOperations",
                 "MigrationCopy", "ProgramMain", "S3Requests", "SavedFiles",
                 "SnapshotLocations", "Telemetry", "TextFormats", "WebRequests", "ArgumentParser", "NIOCore", "NIOHTTP1",
                 "NIOSSL",
@@ -315,6 +324,7 @@ let package = Package(
                 "LogTestKit", "Maintenance", "MetadataState", "ObjectDataStore", "RandomTestKit", "Crypto", "Logging",
                 "NIOCore", "NIOPosix",
             ]),
+        tests("Tests/ExtractionTests", ["Authorization", "Extraction", "MetadataState"]),
         tests("Tests/FairnessTests", ["Fairness", "NIOCore", "NIOPosix"]),
         tests("Tests/FeedDeliveryTests", ["FeedDelivery", "MetadataState"]),
         tests("Tests/FileAccessTests", ["FileAccess", "FileAccessTestKit"]),

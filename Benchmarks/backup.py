@@ -1,9 +1,10 @@
-"""Measures full and differential backups, and the client's memory. Started by `script/bench backup`."""
+"""Measures full and differential backups, extractions, and the client's memory. Started by `script/bench backup`."""
 
 # The modules that this one imports have no annotations.
 # mypy: allow-untyped-calls
 
 import argparse
+import concurrent.futures
 import contextlib
 import os
 import secrets
@@ -23,6 +24,7 @@ from support.cluster import Cluster, Node
 
 ADMIN = SERVER.parent / "rustfs-admin"
 TOKEN = secrets.token_hex(32)
+WRITER_COUNT = 16
 
 
 class Cost(NamedTuple):
@@ -46,10 +48,14 @@ def running_node(directory: Path) -> Iterator[Node]:
 
 
 def back_up(node: Node, *arguments: str | Path) -> Cost:
+    # The default rate limit would slow down the full backup most, and flatter the ratio.
+    return snapshot(node, "create", "--rate-mib", "10000", *arguments)
+
+
+def snapshot(node: Node, *arguments: str | Path) -> Cost:
     # With wait4, the peak would include this process's memory, which a child has until it calls exec.
     peak = node.directory / "peak"
-    # The default rate limit would slow down the full backup most, and flatter the ratio.
-    command = ["/usr/bin/time", "-f", "%M", "-o", peak, ADMIN, "metadata", "snapshot", "create", "--rate-mib", "10000", *arguments]
+    command = ["/usr/bin/time", "-f", "%M", "-o", peak, ADMIN, "metadata", "snapshot", *arguments]
     environment = {
         "RUSTFS_ADMIN_ENDPOINT": f"http://127.0.0.1:{node.admin_port}", "RUSTFS_ADMIN_TOKEN": TOKEN,
         "AWS_ACCESS_KEY_ID": "rustfsadmin", "AWS_SECRET_ACCESS_KEY": "rustfsadmin",
@@ -61,7 +67,45 @@ def back_up(node: Node, *arguments: str | Path) -> Cost:
     return Cost(time.monotonic() - began, int(peak.read_text()) / 1024)
 
 
-def measure(directory: Path, count: int, size: int, rounds: int) -> Figures:
+def bytes_read() -> int:
+    """By this process and the children that have ended, from files and sockets."""
+    return int(Path("/proc/self/io").read_text().split()[1])
+
+
+def measure_extractions(node: Node, directory: Path, small_count: int, figures: Figures) -> None:
+    say(f"== Writing {small_count} small objects")
+    put(node, "/small")
+
+    def write(first: int) -> None:
+        with contextlib.closing(node.client(timeout=300)) as client:
+            for number in range(first, small_count, WRITER_COUNT):
+                if (reply := client.request("PUT", f"/small/{number}", body=os.urandom(100))).status != 200:
+                    raise RuntimeError(f"PUT /small/{number}: {reply}")
+
+    with concurrent.futures.ThreadPoolExecutor(WRITER_COUNT) as pool:
+        list(pool.map(write, range(WRITER_COUNT)))
+    file, out = directory / "extracted.snap", directory / "out"
+    back_up(node, "--to", file)
+
+    def extract(bucket: str, *arguments: str | Path) -> Cost:
+        return snapshot(node, "extract", "--from", file, "--bucket", bucket, "--yes", *arguments)
+
+    say("== Extracting")
+    before = bytes_read()
+    one = extract("bench", "--key", "1", "--to-dir", out)
+    figures.add("extracting one object: share of the file that is read", 100 * (bytes_read() - before) / file.stat().st_size, "%", 2)
+    figures.add("extracting one object", one.seconds, "s")
+    # A part of the objects spares the disk two more copies of everything.
+    large = [extract("bench", "--prefix", "3", *target) for target in (("--to-dir", str(out)), ("--to-bucket", "large-again"))]
+    small = extract("small", "--to-bucket", "small-again")
+    figures.add(f"extracting {small_count} small objects into a bucket", small_count / small.seconds, "objects/s")
+    figures.add("client's peak memory, extracting large objects", max(each.peak_mib for each in large), "MiB", 100)
+    figures.add("client's peak memory, extracting small objects", small.peak_mib, "MiB", 100)
+    file.unlink()
+    shutil.rmtree(out)
+
+
+def measure(directory: Path, count: int, size: int, rounds: int, small_count: int) -> Figures:
     figures, fulls, differentials = Figures(), [], []
     full, differential = directory / "full.snap", directory / "differential.snap"
     with running_node(directory / "source") as node:
@@ -85,6 +129,8 @@ def measure(directory: Path, count: int, size: int, rounds: int) -> Figures:
         with running_node(directory / "target") as target:
             cost = back_up(node, "--to", "s3://bench/", "--s3-endpoint", target.s3_url)
         figures.add("client's peak memory, to S3", cost.peak_mib, "MiB", 100)
+        shutil.rmtree(directory / "target")
+        measure_extractions(node, directory, small_count, figures)
     return figures
 
 
@@ -93,6 +139,7 @@ def main() -> int:
     parser.add_argument("--total", type=amount, default=10 << 30)
     parser.add_argument("--size", type=amount, default=4 * MIB)
     parser.add_argument("--rounds", type=amount, default=3)
+    parser.add_argument("--small", type=amount, default=200_000)
     parser.add_argument("--directory", type=Path, default=ROOT / ".build" / "bench")
     options = parser.parse_args()
     for program in SERVER, ADMIN:
@@ -105,10 +152,10 @@ def main() -> int:
     for ending in (signal.SIGINT, signal.SIGTERM):
         signal.signal(ending, lambda number, _: sys.exit(128 + number))
     with scratch_directory(parser, options.directory) as scratch:
-        needed = int(2.1 * options.total) + (2 << 30)
+        needed = int(2.3 * options.total) + (2 << 30)
         if shutil.disk_usage(scratch).free < needed:
             parser.error(f"{options.directory} needs {needed // MIB} MiB of free space")
-        return 0 if measure(Path(scratch), options.total // options.size, options.size, options.rounds).report() else 1
+        return 0 if measure(Path(scratch), options.total // options.size, options.size, options.rounds, options.small).report() else 1
 
 
 if __name__ == "__main__":

@@ -252,6 +252,19 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Done" }
         default: { $ref: "#/components/responses/Error" }
+  /metadata/extractions:
+    post:
+      summary: Perform one step of `rustfs-admin metadata snapshot extract`
+      description: |
+        Needs the same credentials as a download. A step creates a missing bucket, looks at keys, tests a wrapped data key, writes one
+        version as a backup has stored it, or reads a body that a backup has left in an outside store. The bodies hold stored records,
+        and are meant only for rustfs-admin of the same release. `409 Refused` concerns only this step.
+      requestBody:
+        required: true
+        content: { application/octet-stream: { schema: { type: string } } }
+      responses:
+        "200": { description: The result of the step, content: { application/octet-stream: { schema: { type: string } } } }
+        default: { $ref: "#/components/responses/Error" }
   /metadata/restores/upload:
     post:
       summary: Upload a snapshot, and restore the whole cluster or single node from it

@@ -1,6 +1,6 @@
 import Authorization
-import Crypto
-import Encryption
+package import Crypto
+package import Encryption
 package import MetadataState
 import NIOPosix
 package import ServerSettings
@@ -63,13 +63,27 @@ package actor KeyTrial: KeyProbe {
         switch key.provider {
         case .customer: return .untried
         case .keyring: return verdict(on: key, among: keyring?.keys, otherwise: missing(key, "keyring_file"))
-        case .builtIn:
-            if builtIn == nil { builtIn = KeySet(sealer.allKeys(in: records).map(BuiltInKeys.derive)) }
-            return verdict(on: key, among: builtIn, otherwise: missingMasterKey)
+        case .builtIn: return verdict(on: key, among: builtInKeys(in: records), otherwise: missingMasterKey)
         case .vault:
             guard let vault else { return .fails(reason: missing(key, "vault")) }
             return await ask(vault, about: key)
         }
+    }
+
+    /// For reading an object of the saved state without a server. Call `unlock` first.
+    package func dataKey(_ key: WrappedKey, with records: AccessRecords) async throws(KeyError) -> SymmetricKey {
+        if key.provider == .vault, let vault { return try await vault.unwrap(key, for: .writing) }
+        let isBuiltIn = key.provider == .builtIn
+        if let dataKey = try (isBuiltIn ? builtInKeys(in: records) : keyring?.keys)?.unwrap(key) { return dataKey }
+        let setting = key.provider == .vault ? "vault" : "keyring_file"
+        throw .unavailable(
+            isBuiltIn ? missingMasterKey : "It needs the \(KeyVersion(of: key)). Pass a --config with encryption.\(setting).")
+    }
+
+    private func builtInKeys(in records: AccessRecords) -> KeySet {
+        let keys = builtIn ?? KeySet(sealer.allKeys(in: records).map(BuiltInKeys.derive))
+        builtIn = keys
+        return keys
     }
 
     private func verdict(on key: WrappedKey, among keys: KeySet?, otherwise reason: @autoclosure () -> String) -> KeyVerdict {

@@ -3,9 +3,17 @@ import NIOCore
 package import NIOHTTP1
 package import NIOSSL
 package import NameLookup
+import Synchronization
 
 /// One small request to another service, by a connection of its own, so that it is never sent twice. Redirects are not followed.
 package struct WebRequest: Sendable {
+    /// Keeps connections for many requests with the same settings, which must be safe to repeat.
+    package final class Connections: Sendable {
+        fileprivate let connectors = Mutex<[String: Connector]>([:])
+
+        package init() {}
+    }
+
     private let origin: WebOrigin
     private let target: String
     /// Nil: POST if there is a body, else GET.
@@ -26,6 +34,8 @@ package struct WebRequest: Sendable {
     package var byteCountMax = 256 << 10
     package var lookups = NameLookups.system
     package var policy = OutboundPolicy.current
+    /// In place of a connection of its own.
+    package var connections: Connections?
 
     package init(_ url: ServiceURL) { self.init(WebOrigin(url), target: url.target) }
 
@@ -53,9 +63,14 @@ package struct WebRequest: Sendable {
     package func begin() async throws(WebFailure) -> WebClient.Exchange {
         var tls = tls
         if origin.isSecure, tls == nil { tls = try await WebClient.tlsConfiguration(authorityFile) }
-        let connector = Connector(
+        var connector = Connector(
             origin, tls: tls, policy: policy, connectTime: .seconds(connectSecondsMax ?? secondsMax), lookups: lookups)
-        var fields: HTTPHeaders = ["Host": origin.hostHeader, "User-Agent": "rustfs-metadata", "Connection": "close"]
+        connections?.connectors.withLock { kept in
+            connector = kept[origin.hostHeader] ?? connector
+            kept[origin.hostHeader] = connector
+        }
+        var fields: HTTPHeaders = ["Host": origin.hostHeader, "User-Agent": "rustfs-metadata"]
+        if connections == nil { fields.add(name: "Connection", value: "close") }
         for (name, value) in headers { fields.add(name: name, value: value) }
         let head = HTTPRequestHead(
             version: .http1_1, method: method ?? (body == nil ? .GET : .POST), uri: target, headers: fields)

@@ -115,7 +115,7 @@ package enum BackupError: Error, Sendable, CustomStringConvertible {
                 "the state is damaged or cannot be read: \(failure). In a cluster, use another node. See docs/troubleshooting/damaged-store.md."
         case .nowhereToUnpack(let path, let needed, let reasons):
             return
-                "checking \(path) requires a temporary directory with \(needed) bytes free (\(reasons.joined(separator: "; "))). Specify one with --temp-dir."
+                "reading \(path) requires a temporary directory with \(needed) bytes free (\(reasons.joined(separator: "; "))). Specify one with --temp-dir."
         case .withoutBodies(let path, let bodies, let bytes):
             return
                 "\(path) refers to \(bodies) bodies (\(bytes) bytes) that it does not contain, so their objects would be unreadable. Restore from a snapshot that was made with data, or drop these objects with `rustfs-metadata restore --skip-lost`."

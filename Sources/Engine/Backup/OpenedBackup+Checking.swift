@@ -66,7 +66,7 @@ extension OpenedBackup {
     func rehearseRestore(
         base: OpenedBackup?, in directories: [String], _ fileSystem: any FileSystem, read: BackupReport.StateReader
     ) throws(BackupError) {
-        let scratch = try makeScratch(in: directories, fileSystem)
+        let scratch = try makeScratch(in: directories, for: header.storeByteCount, fileSystem)
         defer { try? fileSystem.removeAll(scratch) }
         var sections = BackupSections(of: self)
         let state = try ExportedState(of: self, reading: &sections, in: scratch, fileSystem: fileSystem)
@@ -83,12 +83,12 @@ extension OpenedBackup {
         guard count == header.savedBodies.count else { throw .wrongBase(reason: "\(path) needs bodies that its base lacks") }
     }
 
-    private func makeScratch(in directories: [String], _ fileSystem: any FileSystem) throws(BackupError) -> String {
+    func makeScratch(in directories: [String], for byteCount: UInt64, _ fileSystem: any FileSystem) throws(BackupError) -> String {
         var reasons: [String] = []
         for directory in directories {
             do throws(FileSystemError) {
                 let available = try fileSystem.availableByteCount(at: directory)
-                guard header.storeByteCount <= available else {
+                guard byteCount <= available else {
                     reasons.append("\(directory) has \(available) bytes available")
                     continue
                 }
@@ -100,7 +100,7 @@ extension OpenedBackup {
                 return String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
             } catch { reasons.append("\(error)") }
         }
-        throw .nowhereToUnpack(path: path, needed: header.storeByteCount, reasons: reasons)
+        throw .nowhereToUnpack(path: path, needed: byteCount, reasons: reasons)
     }
 }
 

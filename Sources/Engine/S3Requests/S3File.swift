@@ -46,6 +46,26 @@ package struct S3File: Sendable {
         return (download, byteCount)
     }
 
+    /// Of a part of an object that is known to exist. It waits out faults as `download()` does.
+    package func download(_ range: Range<UInt64>) async throws -> any OutsideStream {
+        var patient = client
+        patient.backoff = .longTransfer
+        let download = ResumingDownload(patient, request(.GET), range: range)
+        try await download.start()
+        return download
+    }
+
+    package func byteCount() async throws -> UInt64 {
+        // Unlike a HEAD, a GET is told why it is refused.
+        var first = request(.GET)
+        first.headers["range"] = "bytes=0-0"
+        let headers = try await client.open(first).headers
+        guard let count = headers.first(name: "content-range")?.split(separator: "/").last.flatMap({ UInt64($0) }) else {
+            throw S3Failure("the server does not return ranges; is this an S3 endpoint?")
+        }
+        return count
+    }
+
     package func beginUpload() async throws -> Upload {
         try await requireAbsence()
         let mark = String(UInt128.random(in: .min ... .max), radix: 16)

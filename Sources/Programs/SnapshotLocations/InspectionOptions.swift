@@ -66,10 +66,7 @@ package struct InspectionOptions: ParsableArguments, Sendable {
     private func makeTrial() throws(TransferError) -> KeyTrial? {
         guard testKeys || config != nil || !keys.keyFile.isEmpty else { return nil }
         if quick { throw TransferError(.usage, "--quick reads too little to test keys. Omit it.") }
-        let configuration: ServerConfiguration
-        do throws(InvalidConfiguration) {
-            configuration = try ServerConfiguration.load(file: config, environment: KeyOptions.environment).configuration
-        } catch { throw TransferError(.usage, error.description) }
+        let configuration = try KeyOptions.configuration(in: config)
         // For an S3 location and for Vault. An inspection asks no node.
         OutboundPolicy.current = configuration.outbound
         return try keys.makeTrial(configuration)

@@ -18,10 +18,19 @@ package struct KeyOptions: ParsableArguments, Sendable {
         ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RUSTFS_ADMIN_TOKEN") }
     }
 
-    /// Tries the keys of the configuration, those in the files, and the shell's admin token. Blocks.
-    package func makeTrial(_ configuration: ServerConfiguration) throws(TransferError) -> KeyTrial {
+    /// - Parameter path: nil: only the environment has a configuration.
+    package static func configuration(in path: String?) throws(TransferError) -> ServerConfiguration {
+        do throws(InvalidConfiguration) {
+            return try ServerConfiguration.load(file: path, environment: environment).configuration
+        } catch {
+            throw TransferError(.usage, error.description)
+        }
+    }
+
+    /// Tries the keys of the configuration, those in the files, and the admin token of the command or the shell. Blocks.
+    package func makeTrial(_ configuration: ServerConfiguration, token: String? = nil) throws(TransferError) -> KeyTrial {
         let shell = ServerConfiguration.Admin.Token(in: ProcessInfo.processInfo.environment)
-        var kept = (configuration.backupPasswords() + [shell?.secret]).compactMap { $0 }
+        var kept = (configuration.backupPasswords() + [token ?? shell?.secret]).compactMap { $0 }
         for path in keyFile {
             do throws(ValueProblem) { kept += try CredentialFile.secrets(in: path) } catch {
                 throw TransferError(.usage, "--key-file: \(error.message)")

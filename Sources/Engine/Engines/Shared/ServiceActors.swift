@@ -9,7 +9,7 @@ extension ChangeCause {
     private static var nameByteCountMax: Int { 1024 }
 
     /// - Parameter name: nil if the operator's credentials name nobody.
-    static func administrator(_ name: String?, means: Means = .put) -> ChangeCause {
+    package static func administrator(_ name: String?, means: Means = .put) -> ChangeCause {
         let suffix = name.map { ": " + String(decoding: $0.utf8.prefix(nameByteCountMax), as: UTF8.self) } ?? ""
         return ChangeCause(actor: "(administrator\(suffix))", means: means)
     }

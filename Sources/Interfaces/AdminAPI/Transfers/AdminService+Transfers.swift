@@ -9,6 +9,7 @@ package enum TransferRoute: String, CaseIterable, Sendable {
     case download = "/metadata/snapshots/download"
     case confirm = "/metadata/snapshots/confirm"
     case upload = "/metadata/restores/upload"
+    case extract = "/metadata/extractions"
     case trace = "/trace"
 
     var action: String { self == .trace ? "trace" : "\(self)-snapshot" }
@@ -22,7 +23,7 @@ package enum TransferRoute: String, CaseIterable, Sendable {
             ]
         case .confirm: ["id", "timeout_ms"]
         case .upload: ["skip_lost", "base_bytes"]
-        case .trace: []
+        case .extract, .trace: []
         }
     }
 }
@@ -59,6 +60,7 @@ extension AdminService {
             switch route {
             case .download: return try await download(request, call)
             case .upload: return try await upload(request, call)
+            case .extract: return await extract(request, by: caller, on: try call.node)
             case .trace: return try await trace(request, call)
             case .confirm:
                 let id = try await downloads.confirm(call.query["id"], on: call.node)

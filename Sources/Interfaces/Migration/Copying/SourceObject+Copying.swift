@@ -33,7 +33,7 @@ extension SourceObject {
         -> Bool
     {
         _ = try attributes()
-        if etag.partCount == 0, size <= SourceHead.partByteCounts.upperBound {
+        if etag.partCount == 0, size <= SourceHead.partByteCounts.upperBound || fixedSizes != nil {
             return try await copyWhole(to: target, progress)
         }
         try await confirm()
@@ -108,6 +108,7 @@ extension SourceObject {
 
     /// Nil: they are unknown, or could not be parts of an upload.
     private func originalParts() async throws -> [Range<UInt64>]? {
+        if let fixedSizes { return Self.ranges(of: fixedSizes) }
         guard (2...SourceHead.partCountMax).contains(UInt64(etag.partCount)) else {
             return size <= SourceHead.partByteCounts.upperBound ? [0..<size] : nil
         }
@@ -115,7 +116,11 @@ extension SourceObject {
             sizes.dropLast().allSatisfy(SourceHead.partByteCounts.contains),
             (1...SourceHead.partByteCounts.upperBound).contains(sizes[sizes.count - 1])
         else { return nil }
-        return sizes.reduce(into: []) { parts, count in
+        return Self.ranges(of: sizes)
+    }
+
+    private static func ranges(of sizes: [UInt64]) -> [Range<UInt64>] {
+        sizes.reduce(into: []) { parts, count in
             let start = parts.last?.upperBound ?? 0
             parts.append(start..<start + count)
         }

@@ -70,20 +70,9 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
     func abort(_ upload: Upload) async { try? await engine.write(AbortMultipartUpload(upload.reference)) }
 
     private func store(_ bytes: SourceBytes, _ cipher: ObjectCipher?, part: UInt16) async throws -> VersionBody {
-        if bytes.byteCount <= VersionBody.inlineByteCountMax {
-            var all = ByteBuffer()
-            while let piece = try await bytes.next() { all.writeImmutableBuffer(piece) }
-            return VersionBody.inline(all).sealingInline(with: cipher, part: part)
-        }
-        let plain = try await engine.makeBodyWriter(for: NewBody(bucket: bucket.reference.name, byteCount: bytes.byteCount))
-        let writer: any ObjectBodyWriter = cipher.map { EncryptingWriter(plain, $0, part: part) } ?? plain
-        do {
-            while let piece = try await bytes.next() { try await writer.write(piece) }
-            return .stored(try await writer.finish())
-        } catch {
-            await writer.abort()
-            throw error
-        }
+        let body = NewBody(bucket: bucket.reference.name, byteCount: bytes.byteCount)
+        return try await engine.store(
+            bytes, as: bytes.byteCount <= VersionBody.inlineByteCountMax ? nil : body, cipher, part: part)
     }
 
     // MARK: Protection
@@ -101,20 +90,7 @@ struct EngineTarget<Engine: CoordinatedEngine>: CopyTarget {
             document: try await engine.getBucketDocuments(bucket.reference, read: .eventual)[.encryption])
         guard let wanted = object.head.encryption ?? settings?.byDefault else { return nil }
         guard let keys = bucket.keys else { throw MigrationError("it must be encrypted, and this node has no keys") }
-        let dataKey = ObjectCipher.newDataKey()
-        let wrapped: WrappedKey
-        do throws(KeyError) { wrapped = try await keys.wrap(dataKey, keyID: wanted.keyID) } catch {
-            switch error {
-            case .unknownKey: throw MigrationError.missingKey(wanted.keyID)
-            case .notConfigured(let reason): throw MigrationError(reason)
-            case .unavailable(let reason): throw MigrationError(reason, kind: .unreachable)
-            }
-        }
-        let isNamed = wanted.kind == .named
-        let encryption = ObjectEncryption(
-            kind: wanted.kind, key: wrapped, keyID: isNamed && wanted.keyID.isEmpty ? wrapped.name : wanted.keyID,
-            usesBucketKey: isNamed && settings?.usesBucketKey == true)
-        return ObjectCipher(encryption, dataKey: dataKey)
+        return try await keys.newCipher(wanted, usesBucketKey: settings?.usesBucketKey == true)
     }
 
     private func protection(of object: SourceObject, _ encryption: ObjectEncryption?) -> ObjectProtection? {

@@ -29,7 +29,7 @@ package struct SourceHead: Sendable {
     package let tag: String
     package let etag: EntityTag
     package let modifiedMilliseconds: UInt64
-    package let digest: Digest
+    package internal(set) var digest: Digest
     /// The additional checksum, if there is one and it is clear what it is made of.
     package let checksum: ObjectChecksum?
     /// As PutObject takes it.

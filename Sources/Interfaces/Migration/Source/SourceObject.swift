@@ -14,6 +14,8 @@ package struct SourceObject: Sendable {
     package private(set) var headers: [String: String]
     /// The modification time of its copy; nil: the time of copying.
     package var keptMilliseconds: UInt64?
+    /// Of the pieces in which it must be copied, whatever S3's limits are.
+    var fixedSizes: [UInt64]?
     /// When it was looked up.
     package let seenMilliseconds = S3ServiceConfiguration.systemClock()
 

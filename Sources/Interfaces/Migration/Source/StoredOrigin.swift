@@ -14,6 +14,20 @@ extension SourceObject {
         self.init(
             SourceHead(info), tagging: info.attributes.tags.sortedHeaderText, origin: StoredOrigin(info: info, body: body))
     }
+
+    /// Stored bytes, which may be ciphertext, for a target that has the version's record. They are read once, in order.
+    /// - Parameter sizes: of the parts, or of the one body.
+    package init(verbatim body: any ObjectBodyReader, sizes: [UInt64], isMultipart: Bool) {
+        let info = ObjectInfo(
+            versionID: .null, isLatest: true,
+            etag: EntityTag(high: 0, low: 0, partCount: isMultipart ? UInt16(sizes.count) : 0),
+            size: sizes.reduce(0, +), lastModifiedMilliseconds: 0, attributes: StoredAttributes(), checksum: nil,
+            owner: Owner(canonicalID: "", displayName: ""), bucketVersioning: .unversioned, parts: [])
+        var head = SourceHead(info)
+        head.digest = .absent
+        self.init(head, tagging: nil, origin: StoredOrigin(info: info, body: body))
+        fixedSizes = sizes
+    }
 }
 
 private struct StoredOrigin: ObjectOrigin {

@@ -1,0 +1,349 @@
+"""`snapshot list` and `snapshot extract` take objects out of a backup while the node serves."""
+
+import contextlib
+import hashlib
+import json
+import os
+import re
+import signal
+import subprocess
+
+import pytest
+from releases import ARCHIVES, has_differentials
+from releases.contents import describe_bucket
+from support.admin import ADMIN_BINARY, rustfs_admin
+from support.clients import error_of, make_client
+from support.cluster import ENVIRONMENT, wait_until
+from support.outside import place, stores_section
+from support.server import Server, write_configuration
+from test_encryption import CUSTOMER
+from test_releases import RELEASES, unpack
+
+TOKEN = "the-token-of-the-extractions"
+LARGE, PART = 300_000, 5 << 20
+
+
+class Site:
+    def __init__(self, server, directory):
+        self.server, self.directory, self.s3, self.count = server, directory, make_client(server), 0
+        endpoint = getattr(server, "admin_url", None) or f"http://127.0.0.1:{server.admin_port}"
+        self.environment = {"RUSTFS_ADMIN_TOKEN": TOKEN, "RUSTFS_ADMIN_ENDPOINT": endpoint, "TMPDIR": str(directory / "tmp")}
+        (directory / "tmp").mkdir()
+
+    def run(self, *arguments, code=0, **variables):
+        done = rustfs_admin("metadata", "snapshot", *arguments, environment=self.environment | variables)
+        assert done.code == code, done
+        assert not list((self.directory / "tmp").iterdir())
+        return done
+
+    def back_up(self, *arguments):
+        self.count += 1
+        self.run("create", "--to", path := self.directory / f"{self.count}.snap", "--rate-mib", 1000, *arguments)
+        return path
+
+    def extract(self, path, bucket, *arguments, code=0, **variables):
+        """The number of keys of each outcome, and standard error."""
+        done = self.run("extract", "--from", path, "--bucket", bucket, "--output", "json", *arguments, code=code, **variables)
+        return {outcome: each["keys"] for outcome, each in done.document.get("sums", {}).items() if each["keys"]}, done.err
+
+    def fill(self, bucket, objects, **options):
+        self.s3.create_bucket(Bucket=bucket)
+        for key, body in objects.items():
+            self.s3.put_object(Bucket=bucket, Key=key, Body=body, **options)
+        return objects
+
+    def upload(self, bucket, key, parts, **options):
+        name = {"Bucket": bucket, "Key": key}
+        name["UploadId"] = self.s3.create_multipart_upload(**name, **options)["UploadId"]
+        more = {option: value for option, value in options.items() if option.startswith(("SSECustomer", "Checksum"))}
+        answers = {number: self.s3.upload_part(**name, PartNumber=number, Body=body, **more) for number, body in parts.items()}
+        self.s3.complete_multipart_upload(**name, MultipartUpload={"Parts": [
+            {"PartNumber": number, **{field: each[field] for field in ("ETag", "ChecksumSHA256") if field in each}} for number, each in answers.items()]})
+        return b"".join(parts.values())
+
+    def objects(self, bucket):
+        keys = [each["Key"] for each in self.s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
+        return {key: self.s3.get_object(Bucket=bucket, Key=key)["Body"].read() for key in keys}
+
+    def delete(self, bucket):
+        listed = self.s3.list_object_versions(Bucket=bucket)
+        for each in listed.get("Versions", []) + listed.get("DeleteMarkers", []):
+            self.s3.delete_object(Bucket=bucket, Key=each["Key"], VersionId=each["VersionId"])
+        self.s3.delete_bucket(Bucket=bucket)
+
+
+@contextlib.contextmanager
+def running(directory, extra="encryption: {allow_sse_c_without_tls: true}\n"):
+    directory.mkdir()
+    server = Server(directory / "data", write_configuration(directory / "server.yaml", f"admin: {{token: {TOKEN}}}\n{extra}"))
+    try:
+        server.start()
+        yield Site(server, directory)
+    finally:
+        server.kill()
+
+
+@pytest.fixture(scope="module")
+def site(workspace):
+    with running(workspace / "site") as made:
+        yield made
+
+
+def files(directory):
+    return {str(path.relative_to(directory)): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+
+
+def without_ids(document):
+    """What a copy has in common with its original."""
+    text = json.dumps(document, default=str, sort_keys=True)
+    return json.loads(re.sub(r'"VersionId": "[^"]*"', '"VersionId": ""', text))
+
+
+def test_a_folder_comes_back_and_nothing_else_changes(site):
+    saved = site.fill("folder", {"a/gone": os.urandom(LARGE), "a/same": b"same", "a/changed": b"old", "a/empty": b"", "b": b"b"})
+    path = site.back_up()
+    for key in "a/gone", "a/empty", "b":
+        site.s3.delete_object(Bucket="folder", Key=key)
+    now = {"a/same": b"same"} | site.fill("folder", {"a/changed": b"new", "a/later": b"later"})
+
+    assert re.search(r"folder +\S+ +5 +5 ", site.run("list", "--from", path).out)
+    listed = site.run("list", "--from", path, "--bucket", "s3://folder/a/", "--output", "json").document["objects"]
+    assert {each["key"]: each["bytes"] for each in listed} == {key: len(body) for key, body in saved.items() if key != "b"}
+    choice, counts = ("--prefix", "a/", "--to-bucket", "folder"), {"bring_back": 2, "present": 1, "kept": 1}
+    assert site.extract(path, "folder", *choice)[0] == counts and site.objects("folder") == now
+    assert site.extract(path, "folder", *choice, "--yes")[0] == counts
+    now |= {"a/gone": saved["a/gone"], "a/empty": b""}
+    assert site.objects("folder") == now
+    assert site.extract(path, "folder", *choice, "--yes", "--overwrite")[0] == {"present": 3, "replace": 1}
+    assert site.objects("folder") == now | {"a/changed": b"old"}
+    wait_until(lambda: re.search(r"action=extract-snapshot by=token.*key=a/gone", site.server.log_tail(500)), 20, "the audit line")
+
+    assert "No object" in site.extract(path, "folder", "--key", "a", "--to-bucket", "typo", "--yes", code=1)[1]
+    assert error_of(lambda: site.s3.head_bucket(Bucket="typo"))[0] == 404
+    assert "has no bucket" in site.extract(path, "other", "--to-bucket", "folder", code=1)[1]
+    site.extract(path, "folder", *choice, code=77, RUSTFS_ADMIN_TOKEN="a-token-that-is-not-the-right-one")
+
+
+def test_a_bucket_returns_with_its_settings_and_all_versions_as_they_were(site):
+    s3, name = site.s3, {"Bucket": "whole"}
+    s3.create_bucket(**name, ObjectOwnership="ObjectWriter")
+    s3.put_bucket_versioning(**name, VersioningConfiguration={"Status": "Enabled"})
+    s3.put_bucket_tagging(**name, Tagging={"TagSet": [{"Key": "team", "Value": "tax"}]})
+    s3.put_bucket_cors(**name, CORSConfiguration={"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
+    s3.put_bucket_policy(**name, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::whole/public/*"}]}))
+    rich = {"Metadata": {"by": "me"}, "Tagging": "a=b", "ContentType": "text/csv", "CacheControl": "no-cache", "ACL": "public-read"}
+    kms = {"ServerSideEncryption": "aws:kms", "SSEKMSEncryptionContext": "eyJhIjoiYiJ9"}
+    for size, options in (10, rich), (LARGE, {"ServerSideEncryption": "AES256"}), (128 << 10, kms), (0, kms):
+        s3.put_object(**name, Key="history", Body=os.urandom(size), **options)
+        if size == LARGE:
+            s3.delete_object(**name, Key="history")
+    s3.put_object(**name, Key="hidden", Body=b"hidden")
+    s3.delete_object(**name, Key="hidden")
+    site.upload("whole", "gaps", {2: os.urandom(PART), 7: b"end"}, **kms)
+    site.upload("whole", "summed", {1: b"one"}, ChecksumAlgorithm="SHA256", **rich)
+    s3.put_object(**name, Key="customer", Body=(secret := os.urandom(LARGE)), **CUSTOMER)
+
+    def described():
+        found = describe_bucket(s3, "whole", with_access=True)
+        # A delete marker has the time of its copy.
+        for marker in found["versions"]["DeleteMarkers"]:
+            del marker["LastModified"]
+        return without_ids(found)
+
+    before, path = described(), site.back_up()
+    site.delete("whole")
+    for counts in {"bring_back": 5}, {"present": 5}:
+        assert site.extract(path, "whole", "--to-bucket", "whole", "--all-versions", "--yes")[0] == counts
+        assert described() == before
+    assert s3.get_object(**name, Key="customer", **CUSTOMER)["Body"].read() == secret
+
+    # Under another name, nothing becomes public.
+    assert site.extract(path, "whole", "--to-bucket", "aside", "--yes")[0] == {"bring_back": 4}
+    assert error_of(lambda: s3.get_bucket_policy(Bucket="aside"))[1] == "NoSuchBucketPolicy"
+    assert len(s3.get_object_acl(Bucket="aside", Key="summed")["Grants"]) == 1
+
+    assert "SSE-C" in site.extract(path, "whole", "--to-dir", out := site.directory / "whole", "--all-versions", "--yes", code=1)[1]
+    hashes = [each["object"]["Body"] for each in before["versions"]["Versions"] if each["Key"] != "customer"]
+    assert sorted(hashlib.sha256(body).hexdigest() for body in files(out).values()) == sorted(hashes)
+    assert files(out)["history"] == b"" and "hidden" not in files(out)
+
+
+def test_the_target_keeps_its_owner_its_encryption_and_its_rules(site):
+    s3, saved = site.s3, site.fill("origin", {"small": b"small", "large": os.urandom(LARGE)})
+    saved["parts"] = site.upload("origin", "parts", {1: os.urandom(PART), 3: b"end"})
+    s3.put_bucket_lifecycle_configuration(Bucket="origin", LifecycleConfiguration={"Rules": [
+        {"ID": "past", "Status": "Enabled", "Filter": {"Prefix": "none/"}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    s3.put_object(Bucket="locked", Key="held", Body=b"held", ObjectLockLegalHoldStatus="ON")
+    assert rustfs_admin("quota", "set", "--bucket", "locked", "--objects", "7", environment=site.environment).code == 0
+    path = site.back_up()
+
+    make_client(site.server, "bob").create_bucket(Bucket="of-bob")
+    assert "--account bob" in site.extract(path, "origin", "--to-bucket", "of-bob", "--yes", code=1)[1]
+    site.extract(path, "origin", "--key", "small", "--to-bucket", "of-bob", "--account", "bob", "--yes")
+    assert make_client(site.server, "bob").get_object(Bucket="of-bob", Key="small")["Body"].read() == b"small"
+
+    s3.create_bucket(Bucket="sealed")
+    s3.put_bucket_encryption(Bucket="sealed", ServerSideEncryptionConfiguration={
+        "Rules": [{"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}}]})
+    assert "needs versioning" in site.extract(path, "origin", "--to-bucket", "sealed", "--all-versions", code=1)[1]
+    for counts in {"bring_back": 3}, {"present": 3}:
+        assert site.extract(path, "origin", "--to-bucket", "sealed", "--yes")[0] == counts
+    assert site.objects("sealed") == saved
+    assert {s3.head_object(Bucket="sealed", Key=key)["ServerSideEncryption"] for key in saved} == {"aws:kms"}
+
+    site.extract(path, "origin", "--key", "small", "--to-bucket", "ruled", "--yes")
+    assert s3.get_bucket_lifecycle_configuration(Bucket="ruled")["Rules"][0]["Status"] == "Disabled"
+    old, new = (s3.list_objects_v2(Bucket=each, Prefix="small")["Contents"][0]["LastModified"] for each in ("origin", "ruled"))
+    assert old < new
+
+    site.extract(path, "locked", "--to-bucket", "locked-too", "--yes")
+    assert s3.head_object(Bucket="locked-too", Key="held")["ObjectLockLegalHoldStatus"] == "ON"
+    assert re.search(r"locked-too.* 7\b", rustfs_admin("quota", "list", environment=site.environment).out)
+
+
+def test_no_key_leaves_the_directory(site, tmp_path):
+    good = {"both/inner": b"inner", "plain": os.urandom(LARGE), "edited": b"saved", "line\nbreak": b"break"}
+    bad = ["../up", "/absolute", "a/../../up", "n" * 256, "both", "linked/through", "link"]
+    site.fill("paths", good | {"folder/": b""} | dict.fromkeys(bad, b"bad"))
+    path, out, elsewhere = site.back_up(), tmp_path / "deep/out", tmp_path / "elsewhere"
+    assert len(site.run("list", "--from", path, "--bucket", "paths").out.splitlines()) == 1 + len(good) + 1 + len(bad)
+    site.extract(path, "paths", "--to-dir", out, code=1)
+    assert not out.parent.exists()
+    for directory in out, elsewhere:
+        directory.mkdir(parents=True)
+    (elsewhere / "file").write_text("untouched")
+    (out / "linked").symlink_to(elsewhere)
+    (out / "link").symlink_to(elsewhere / "file")
+    (out / "edited").write_text("other")
+
+    counts, said = site.extract(path, "paths", "--to-dir", out, "--yes", code=1)
+    assert counts == {"bring_back": 4, "kept": 1, "failed": len(bad)} and all(f"extract: {key}: " in said for key in bad)
+    assert (out / "edited").read_text() == "other" and (out / "folder").is_dir()
+    assert site.extract(path, "paths", "--to-dir", out, "--yes", "--overwrite", code=1)[0] == {"present": 4, "replace": 1, "failed": len(bad)}
+    for link in "link", "linked":
+        (out / link).unlink()
+    assert files(tmp_path) == {"elsewhere/file": b"untouched"} | {f"deep/out/{key}": body for key, body in good.items()}
+    assert (out / "plain").stat().st_mode & 0o077 == 0
+
+
+def test_damage_costs_only_its_object_and_never_gives_wrong_bytes(site, tmp_path):
+    saved = site.fill("damaged", {"hit": os.urandom(4 * LARGE), "spared": os.urandom(LARGE), "tiny": b"tiny"})
+    site.fill("blobs", small := {"small": os.urandom(50_000)})
+    site.s3.create_bucket(Bucket="versions")
+    site.s3.put_bucket_versioning(Bucket="versions", VersioningConfiguration={"Status": "Enabled"})
+    for body in b"older", (newest := os.urandom(LARGE)):
+        site.s3.put_object(Bucket="versions", Key="key", Body=body)
+    path = site.back_up()
+    content = bytearray(path.read_bytes())
+    for body in saved.pop("hit"), small["small"], newest:
+        content[content.index(body[-100:])] ^= 1
+    path.write_bytes(content)
+
+    for target in ("--to-dir", tmp_path), ("--to-bucket", "mended"):
+        counts, said = site.extract(path, "damaged", *target, "--yes", code=1)
+        assert counts == {"bring_back": 2, "failed": 1} and re.search("hit: .*fails its checksum", said)
+        assert "fails its checksum" in site.extract(path, "blobs", *target, "--yes", code=1)[1]
+    assert files(tmp_path) == site.objects("mended") == saved
+    site.extract(path, "versions", "--to-bucket", "stale", "--all-versions", "--yes", code=1)
+    assert site.objects("stale") == {}
+
+    path.write_bytes(content[:-1])
+    site.run("list", "--from", path, code=1)
+
+
+def test_a_differential_backup_in_s3_is_read_only_where_needed(workspace, outside, tmp_path):
+    with running(workspace / "ranges") as site:
+        saved = site.fill("many", {f"{number:02}": os.urandom(LARGE) for number in range(40)})
+        site.fill("many", {f"small/{number}": os.urandom(100_000) for number in range(40)})
+        full = site.back_up()
+        saved |= site.fill("many", {"17": os.urandom(LARGE)})
+        site.s3.delete_object(Bucket="many", Key="03")
+        differential = site.back_up("--base", full)
+        for path in full, differential:
+            outside.put(path.name, path.read_bytes())
+        site.environment |= {
+            "AWS_ENDPOINT_URL_S3": outside.url, "AWS_ACCESS_KEY_ID": outside.access_key, "AWS_SECRET_ACCESS_KEY_FILE": str(outside.secret_key_file)}
+        choice = f"s3://{outside.bucket}/{differential.name}", "many", "--to-dir", tmp_path, "--yes"
+        assert "--base" in site.extract(*choice, "--key", "18", code=1)[1]
+        site.extract(*choice, "--key", "17")
+        site.extract(*choice, "--key", "18", "--base", f"s3://{outside.bucket}/{full.name}")
+        ranges = [re.findall(r"\d+", request.headers["range"]) for request in outside.proxy.requests if request.method == "GET"]
+        assert 2 * LARGE < sum(int(last) + 1 - int(first) for first, last in ranges) < 5 * LARGE
+        assert "not the base" in site.extract(*choice, "--base", differential, code=1)[1]
+        site.extract(differential, *choice[1:], "--base", full)
+        assert files(tmp_path) == site.objects("many")
+
+
+def test_another_node_takes_encrypted_objects_only_with_their_key(site, workspace, tmp_path):
+    saved = site.fill("secrets", {"secret": os.urandom(LARGE)}, ServerSideEncryption="AES256")
+    path = site.back_up()
+    (old := tmp_path / "old-token").write_text(TOKEN)
+    with running(workspace / "other") as other:
+        token = {"RUSTFS_ADMIN_TOKEN": "a-token-from-after-the-backup"}
+        assert "--key-file" in other.extract(path, "secrets", "--to-dir", tmp_path / "out", "--yes", code=1, **token)[1]
+        other.extract(path, "secrets", "--to-dir", tmp_path / "out", "--yes", "--key-file", old, **token)
+        other.extract(path, "secrets", "--to-bucket", "secrets", "--yes")
+        assert files(tmp_path / "out") == other.objects("secrets") == saved
+        assert other.s3.head_object(Bucket="secrets", Key="secret")["ServerSideEncryption"] == "AES256"
+
+
+@pytest.mark.long
+def test_a_cluster_reads_outside_bodies_and_keeps_what_is_written_meanwhile(own_cluster, outside, tmp_path, monkeypatch):
+    monkeypatch.setitem(ENVIRONMENT, "RUSTFS_ADMIN_TOKEN", TOKEN)
+    cluster = own_cluster(3, extra=stores_section(outside), storage={"cache_bytes": 0}).start()
+    site = Site(cluster.nodes[1], tmp_path)
+    site.s3.create_bucket(Bucket="far")
+    place(site.server, "far", "far")
+    saved = site.fill("far", {"plain": os.urandom(9 << 20)}) | site.fill("far", {"secret": os.urandom(LARGE)}, ServerSideEncryption="AES256")
+    path = site.back_up()
+    site.delete("far")
+    site.extract(path, "far", "--to-bucket", "far", "--yes")
+    assert site.objects("far") == saved
+    assert "--key-file" in site.extract(path, "far", "--to-dir", tmp_path / "out", "--yes", code=1)[1]
+    assert files(tmp_path / "out") == {"plain": saved["plain"]}
+
+    @contextlib.contextmanager
+    def halfway(*target):
+        """An extraction that waits for the second segment of its object."""
+        command = [ADMIN_BINARY, "metadata", "snapshot", "extract", "--from", path, "--bucket", "far", "--key", "plain", "--yes", *target]
+        with outside.proxy.fault("slow", "GET", "/00000001") as fault:
+            process = subprocess.Popen(command, env=ENVIRONMENT | site.environment, stdout=subprocess.PIPE, text=True)
+            fault.wait()
+            yield process
+        process.wait(60)
+
+    for before in None, b"before":
+        site.delete("far")
+        site.fill("far", {"plain": before} if before else {})
+        with halfway("--to-bucket", "far", "--overwrite") as process:
+            meanwhile = site.fill("far", {"plain": b"meanwhile"})
+        assert "kept" in process.stdout.read() and site.objects("far") == meanwhile
+    with halfway("--to-dir", out := tmp_path / "raced"):
+        (out / "plain").write_bytes(b"meanwhile")
+    assert files(out) == meanwhile
+    with halfway("--to-dir", out := tmp_path / "stopped") as process:
+        process.send_signal(signal.SIGINT)
+        assert process.wait(60) == 1
+    assert files(out) == {} and not list((tmp_path / "tmp").iterdir())
+    with halfway("--to-dir", out, "--temp-dir", tmp_path) as process:
+        process.kill()
+    assert len(files(out)) == 1 and not (out / "plain").exists()
+    site.extract(path, "far", "--key", "plain", "--to-dir", out, "--yes")
+    assert files(out) == {"plain": saved["plain"]}
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_backups_of_earlier_releases_give_their_objects(release, tmp_path):
+    recorded = unpack(ARCHIVES / f"{release}-cluster.tar.xz", tmp_path)
+    sources = [("--from", tmp_path / "backup.snap")]
+    if has_differentials(release):
+        sources.append(("--from", tmp_path / "backup.diff.snap", "--base", tmp_path / "full.snap"))
+    for number, source in enumerate(sources):
+        for bucket in "plain", "history":
+            out = tmp_path / f"out/{number}/{bucket}"
+            done = rustfs_admin("metadata", "snapshot", "extract", *source, "--bucket", bucket, "--to-dir", out, "--all-versions", "--yes")
+            assert done.code == 0, done
+            versions = recorded["contents"]["buckets"][bucket]["versions"]["Versions"]
+            assert sorted(hashlib.sha256(body).hexdigest() for body in files(out).values()) == sorted(each["object"]["Body"] for each in versions)
