@@ -16,6 +16,7 @@ struct MirrorTarget: CopyDestination {
     private let settings: MirrorSettings
     /// The headers that make it encrypt an object, or why it cannot.
     private let encryption: Remembered<Result<[String: String], MigrationError>>
+    private let dropsLeadingSlash = Remembered<Bool>(for: .seconds(600))
 
     var ownsUploads: Bool { true }
 
@@ -32,29 +33,29 @@ struct MirrorTarget: CopyDestination {
         self.client = client
         hasVersions = try await client.setting("versioning", of: bucket).map(XMLReader.read)?.value("Status") == "Enabled"
         do {
-            try await client.send(.init(bucket: bucket, key: Self.unusedKey(settings), query: ["tagging": ""]))
+            try await client.send(.init(bucket: bucket, key: Self.unusedKey(prefix: settings.prefix), query: ["tagging": ""]))
             hasTags = true
         } catch let error as MigrationError where !error.isTransient {
             hasTags = error.status != 501 && error.code != "NotImplemented"
         }
     }
 
-    private static func unusedKey(_ settings: MirrorSettings) -> ObjectKey {
-        let prefix = String(settings.prefix.unicodeScalars.prefix(240))
+    private static func unusedKey(prefix: String) -> ObjectKey {
+        let prefix = String(prefix.unicodeScalars.prefix(240))
         return ObjectKey(validated: Array("\(prefix).rustfs-mirror-\(String(UInt64.random(in: 0...(.max)), radix: 36))".utf8))
     }
 
     /// Begins an upload and aborts it after `body`, which leaves nothing behind at any server.
     private func withUpload<Value>(
-        headers: [String: String] = [:], _ body: (_ key: ObjectKey, _ id: String) async throws -> Value
+        prefix: String? = nil, headers: [String: String] = [:],
+        _ body: (_ key: ObjectKey, _ id: String, _ answer: XMLElement) async throws -> Value
     ) async throws -> Value {
-        let key = Self.unusedKey(settings)
+        let key = Self.unusedKey(prefix: prefix ?? settings.prefix)
         let request = S3Client.Request(method: .POST, bucket: bucket, key: key, query: ["uploads": ""], headers: headers)
-        guard let id = try await client.document("InitiateMultipartUploadResult", request).value("UploadId") else {
-            throw MigrationError("the upload has no id")
-        }
+        let answer = try await client.document("InitiateMultipartUploadResult", request)
+        guard let id = answer.value("UploadId") else { throw MigrationError("the upload has no id") }
         let result: Result<Value, any Error>
-        do { result = .success(try await body(key, id)) } catch { result = .failure(error) }
+        do { result = .success(try await body(key, id, answer)) } catch { result = .failure(error) }
         await Task { await EndpointTarget(self, key: key, newest: nil).abort(id) }.value
         return try result.get()
     }
@@ -62,7 +63,7 @@ struct MirrorTarget: CopyDestination {
     /// Whether the bucket is the one of its name in this cluster. No address tells that, since a proxy may be in between.
     func isIn(_ engine: any CoordinatedEngine) async throws -> Bool {
         let local = BucketReference(name: bucket, requiredOwner: nil)
-        return try await withUpload { key, _ in
+        return try await withUpload { key, _, _ in
             try await !engine.listMultipartUploads(ListMultipartUploads(bucket: local, prefix: key.bytes)).uploads.isEmpty
         }
     }
@@ -78,7 +79,7 @@ struct MirrorTarget: CopyDestination {
                 $0.isEmpty ? nil : $0
             }
             do {
-                let isConfirmed = try await withUpload(headers: headers) { key, id in
+                let isConfirmed = try await withUpload(headers: headers) { key, id, _ in
                     let query = ["uploadId": id, "partNumber": "1"]
                     return try await client.send(.init(method: .PUT, bucket: bucket, key: key, query: query, body: [0]))
                         .headers.contains(name: Self.encryptionHeader)
@@ -94,9 +95,21 @@ struct MirrorTarget: CopyDestination {
     private static let encryptionHeader = "x-amz-server-side-encryption"
 
     /// Why no version of the key can be copied.
-    func obstacle(to key: ObjectKey) -> String? {
-        let isAlias = key.bytes.first == UInt8(ascii: "/") || key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
-        return isMinIO && isAlias ? "MinIO would store it under another key" : nil
+    func obstacle(to key: ObjectKey) async throws -> String? {
+        var isAlias = isMinIO && key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
+        if !isAlias, !isOurs, key.bytes.first == UInt8(ascii: "/") {
+            isAlias = try await dropsLeadingSlash.value { try await probeLeadingSlash() }
+        }
+        return isAlias ? "the target would store it under another key" : nil
+    }
+
+    /// MinIO and Garage take `/a` for `a`. Garage does not name itself, but both say which key an upload has got.
+    private func probeLeadingSlash() async throws -> Bool {
+        do {
+            return try await withUpload(prefix: settings.prefix.isEmpty ? "/" : nil) { _, _, answer in
+                answer.value("Key").map { $0.utf8.first != UInt8(ascii: "/") && !$0.hasPrefix("%2F") } ?? false
+            }
+        } catch let error as MigrationError where error.isAboutObject { return false }
     }
 
     func headers(for object: SourceObject) async throws -> [String: String] {

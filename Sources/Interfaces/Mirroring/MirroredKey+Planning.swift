@@ -47,7 +47,7 @@ extension MirroredKey {
         // The absence of a key is no evidence, since a restore or a new cluster also lacks keys.
         var isDeleted = current != nil && current?.content == nil
         if case .deleted = cause, current == nil { isDeleted = true }
-        let deletes = isDeleted && mirror.settings.copiesDeletions && target.obstacle(to: key) == nil
+        let deletes = isDeleted && mirror.settings.copiesDeletions ? try await target.obstacle(to: key) == nil : false
         let wanted = history.last.flatMap { $0.id == current?.id && $0.content != nil ? $0 : nil }
 
         if copiesVersions {

@@ -24,7 +24,8 @@ struct MirroredKey {
 
     /// Why the version cannot be copied, as far as that is known without trying.
     func obstacle(to version: OwnVersion) async throws -> String? {
-        if let obstacle = version.obstacle ?? target.obstacle(to: key) { return obstacle }
+        if let obstacle = version.obstacle { return obstacle }
+        if let obstacle = try await target.obstacle(to: key) { return obstacle }
         guard version.isEncrypted, case .failure(let reason) = try await target.encryptionHeaders() else { return nil }
         return reason.description
     }
@@ -41,7 +42,8 @@ struct MirroredKey {
         let cipher = try await cipher(for: encryption)
         var info = stored
         info.checksum = cipher?.checksum ?? stored.checksum
-        return SourceObject(info, body: GuardedReader(base: try PlaintextReader(body, of: info, cipher: cipher), mayGoOn: mayGoOn))
+        return SourceObject(
+            info, body: GuardedReader(base: try PlaintextReader(body, of: info, cipher: cipher), mayGoOn: mayGoOn))
     }
 
     private func cipher(for encryption: ObjectEncryption?) async throws -> ObjectCipher? {
