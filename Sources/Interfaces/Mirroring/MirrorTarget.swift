@@ -13,6 +13,8 @@ struct MirrorTarget: CopyDestination {
     let hasVersions: Bool
     let hasTags: Bool
     let isMinIO: Bool
+    /// Headers are sent with one space for each run of blanks, as a signature has them.
+    var collapsesBlanks = false
     private let settings: MirrorSettings
     /// The headers that make it encrypt an object, or why it cannot.
     private let encryption: Remembered<Result<[String: String], MigrationError>>
@@ -113,7 +115,7 @@ struct MirrorTarget: CopyDestination {
     }
 
     func headers(for object: SourceObject) async throws -> [String: String] {
-        var headers = object.headers
+        var headers = collapsesBlanks ? object.collapsedHeaders : object.headers
         if !hasTags { headers["x-amz-tagging"] = nil }
         if object.head.encryption != nil { headers.merge(try await encryptionHeaders().get()) { $1 } }
         return headers
@@ -123,6 +125,10 @@ struct MirrorTarget: CopyDestination {
     /// The bucket may encrypt or lock by default.
     func needsMD5(_ object: SourceObject) -> Bool { !isOurs }
     func finish(_ object: SourceObject, key: ObjectKey, answer: HTTPHeaders) {}
+}
+
+extension SourceObject {
+    var collapsedHeaders: [String: String] { headers.mapValues { $0.split { $0 == " " || $0 == "\t" }.joined(separator: " ") } }
 }
 
 extension MigrationError {

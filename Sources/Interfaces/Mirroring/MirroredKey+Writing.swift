@@ -26,7 +26,7 @@ extension MirroredKey {
                         obstacle = "its metadata has characters that an HTTP header cannot have"
                         continue
                     }
-                    _ = try await object.copy(to: endpoint) { _ in progress() }
+                    try await copy(object, to: endpoint, progress: progress)
                     mirror.state.withLock { $0.count(copied: 1, bytes: object.size) }
                     hasObject = true
                 case .delete:
@@ -45,6 +45,19 @@ extension MirroredKey {
             }
         }
         return obstacle
+    }
+
+    private func copy(_ object: SourceObject, to endpoint: EndpointTarget, progress: @escaping @Sendable () -> Void)
+        async throws
+    {
+        do { _ = try await object.copy(to: endpoint) { _ in progress() } } catch let error as MigrationError
+            where error.status == 403 && !target.isOurs && object.collapsedHeaders != object.headers
+        {
+            // Garage rejects the signature of a header with two spaces or a tab, and Ceph that of one with a tab.
+            var target = target
+            target.collapsesBlanks = true
+            _ = try await object.copy(to: EndpointTarget(target, key: key, newest: nil)) { _ in progress() }
+        }
     }
 
     /// Metadata that came through gRPC or the library can be any text.
