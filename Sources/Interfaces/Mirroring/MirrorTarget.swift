@@ -15,6 +15,8 @@ struct MirrorTarget: CopyDestination {
     let isMinIO: Bool
     /// Headers are sent with one space for each run of blanks, as a signature has them.
     var collapsesBlanks = false
+    /// Tags are not sent with the object.
+    var defersTags = false
     private let settings: MirrorSettings
     /// The headers that make it encrypt an object, or why it cannot.
     private let encryption: Remembered<Result<[String: String], MigrationError>>
@@ -116,7 +118,7 @@ struct MirrorTarget: CopyDestination {
 
     func headers(for object: SourceObject) async throws -> [String: String] {
         var headers = collapsesBlanks ? object.collapsedHeaders : object.headers
-        if !hasTags { headers["x-amz-tagging"] = nil }
+        if !hasTags || defersTags { headers["x-amz-tagging"] = nil }
         if object.head.encryption != nil { headers.merge(try await encryptionHeaders().get()) { $1 } }
         return headers
     }

@@ -26,9 +26,10 @@ extension MirroredKey {
                         obstacle = "its metadata has characters that an HTTP header cannot have"
                         continue
                     }
-                    try await copy(object, to: endpoint, progress: progress)
+                    let lacksTags = try await copy(object, to: endpoint, progress: progress)
                     mirror.state.withLock { $0.count(copied: 1, bytes: object.size) }
                     hasObject = true
+                    if lacksTags { try await setTags(try object.attributes().tags, version: nil) }
                 case .delete:
                     guard hasObject else { continue }
                     try await endpoint.putDeleteMarker()
@@ -39,7 +40,7 @@ extension MirroredKey {
                     try await setTags(try object.attributes().tags, version: copy)
                 }
             } catch let error as MigrationError where error.isAboutObject {
-                obstacle = "the target refuses it: \(error)"
+                obstacle = "the target refuses \(error.code == "InvalidTag" ? "its tags" : "it"): \(error)"
             } catch let error as EngineError where error.code == .corruption {
                 obstacle = "it cannot be read here: \(error)"
             }
@@ -47,16 +48,29 @@ extension MirroredKey {
         return obstacle
     }
 
+    /// - Returns: whether its tags are still to be set.
     private func copy(_ object: SourceObject, to endpoint: EndpointTarget, progress: @escaping @Sendable () -> Void)
-        async throws
+        async throws -> Bool
     {
-        do { _ = try await object.copy(to: endpoint) { _ in progress() } } catch let error as MigrationError
-            where error.status == 403 && !target.isOurs && object.collapsedHeaders != object.headers
-        {
-            // Garage rejects the signature of a header with two spaces or a tab, and Ceph that of one with a tab.
-            var target = target
-            target.collapsesBlanks = true
-            _ = try await object.copy(to: EndpointTarget(target, key: key, newest: nil)) { _ in progress() }
+        var target = target
+        let hasTags = target.hasTags && object.headers["x-amz-tagging"] != nil
+        while true {
+            // Only our own server gets conditions, for which the endpoint has to see every write.
+            let endpoint = target.isOurs ? endpoint : EndpointTarget(target, key: key, newest: nil)
+            do {
+                _ = try await object.copy(to: endpoint) { _ in progress() }
+                return target.defersTags
+            } catch let error as MigrationError where !target.isOurs {
+                if error.status == 403, !target.collapsesBlanks, object.collapsedHeaders != object.headers {
+                    // Garage rejects the signature of a header with two spaces or a tab, and Ceph that of one with a tab.
+                    target.collapsesBlanks = true
+                } else if error.code == "InvalidTag", hasTags, !target.defersTags {
+                    // MinIO takes only ASCII in tags, which must not cost the object its copy.
+                    target.defersTags = true
+                } else {
+                    throw error
+                }
+            }
         }
     }
 
