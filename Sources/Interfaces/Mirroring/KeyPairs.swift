@@ -38,7 +38,7 @@ struct KeyPairs {
         let copies = key == theirKey ? try await theirs.newestVersions(of: key, countMax: 100) : []
         let history = key == ourKey ? try await ours.nextHistory() : []
         let sides = MirroredKey(mirror: mirror, target: target, key: key, copiesVersions: copiesVersions)
-        return Pair(sides: sides, ours: copiesVersions ? history : history.suffix(1), theirs: copies)
+        return Pair(sides: sides, ours: sides.copiesVersions ? history : history.suffix(1), theirs: copies)
     }
 }
 

@@ -11,8 +11,14 @@ struct MirroredKey {
     let mirror: Mirror
     let target: MirrorTarget
     let key: ObjectKey
-    /// Both buckets have versions.
+    /// Both buckets keep versions of it.
     let copiesVersions: Bool
+
+    init(mirror: Mirror, target: MirrorTarget, key: ObjectKey, copiesVersions: Bool) {
+        (self.mirror, self.target, self.key) = (mirror, target, key)
+        // MinIO keeps only one version of a folder marker.
+        self.copiesVersions = copiesVersions && !(target.isMinIO && key.bytes.last == UInt8(ascii: "/"))
+    }
 
     var engine: any CoordinatedEngine { mirror.engine }
 
