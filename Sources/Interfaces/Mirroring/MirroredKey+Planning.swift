@@ -183,13 +183,19 @@ extension KeyPlan.Step {
 extension SourceHead {
     /// Whether the copy has this metadata and is encrypted if this is, apart from what servers rewrite or do not store.
     fileprivate func isKept(in copy: SourceHead) -> Bool {
-        let names = Set(metadata.keys).union(copy.metadata.keys).subtracting(["expires", "x-amz-website-redirect-location"])
+        var kept = copy.metadata
+        // Ceph turns the underscores of a name into hyphens.
+        for name in metadata.keys where kept[name] == nil {
+            let renamed = String(name.map { $0 == "_" ? "-" : $0 })
+            if metadata[renamed] == nil, let value = kept.removeValue(forKey: renamed) { kept[name] = value }
+        }
+        let names = Set(metadata.keys).union(kept.keys).subtracting(["expires", "x-amz-website-redirect-location"])
         func words(_ value: String?) -> [Substring] { value?.split(whereSeparator: \.isWhitespace) ?? [] }
         return (encryption == nil || copy.encryption != nil)
             && names.allSatisfy { name in
                 // AWS returns such a value in the encoding of RFC 2047.
-                let isEncoded = copy.metadata[name]?.hasPrefix("=?") == true && metadata[name]?.allSatisfy(\.isASCII) == false
-                return isEncoded || words(metadata[name]) == words(copy.metadata[name])
+                let isEncoded = kept[name]?.hasPrefix("=?") == true && metadata[name]?.allSatisfy(\.isASCII) == false
+                return isEncoded || words(metadata[name]) == words(kept[name])
             }
     }
 }
