@@ -39,6 +39,10 @@ class OutsideBucket:
         usual = {key: getattr(self, key) for key in ("name", "url", "bucket", "access_key", "secret_key_file")}
         return {key: value for key, value in (usual | overrides).items() if value is not None}
 
+    def mirror(self, bucket, **overrides):
+        """An entry of `mirrors` that copies our `bucket` into this one."""
+        return self.settings(bucket=bucket, to_bucket=self.bucket, **overrides)
+
     def keys(self, part=""):
         """The size of each object whose key contains `part`."""
         pages = self.s3.get_paginator("list_objects_v2").paginate(Bucket=self.bucket)
@@ -91,6 +95,11 @@ class OutsideBucket:
 def stores_section(*entries):
     """Top-level YAML. Each entry is an `OutsideBucket` or its `settings()`."""
     return f"stores: {json.dumps([entry if isinstance(entry, dict) else entry.settings() for entry in entries], default=str)}\n"
+
+
+def mirrors_section(*entries):
+    """Top-level YAML. Each entry comes from `OutsideBucket.mirror`."""
+    return f"mirrors: {json.dumps(entries, default=str)}\n"
 
 
 def place(node, bucket, where, move=False):
