@@ -26,9 +26,10 @@ from chaos.checkpoints import FAILED_CHECK
 from chaos.soak import clients
 from chaos.soak.backups import Backups
 from chaos.soak.clock import now
-from chaos.soak.deployment import STORE, Deployment
+from chaos.soak.deployment import MIRRORED, STORE, Deployment
 from chaos.soak.faults import OF_NODES, OF_SURROUNDINGS, Faults
 from chaos.soak.journal import PATIENCE_SECONDS, Journal, insist, wait_for
+from chaos.soak.mirrors import Mirrors
 from chaos.soak.model import Model
 from chaos.soak.resources import JUDGED_MINUTES_MIN, Resources
 from chaos.soak.session import Session
@@ -40,6 +41,7 @@ WORK = {
     "users": ["revocation"], "encryption": ["AES256", "aws:kms"], "object lock": ["refusal", "release"], "increment": ["done"],
     "lifecycle": ["expiry", "transition"], "quota": ["refusal"], "leases": ["expiry", "renewal", "revocation"],
     "outside store": ["stored", "collected"], "backups": ["restored"], "leader": ["measured"],
+    "mirrors": [*(f"{bucket} copied" for bucket in MIRRORED), "small deleted"],
 }
 FAULTS = {"faults": [*OF_NODES, *OF_SURROUNDINGS], "links": ["held_chunks", "lost_chunks"]}
 
@@ -64,7 +66,7 @@ class Run:
         with contextlib.closing(Session(self, "root", keys=USERS["root"])) as root:
             self.keys = clients.prepare(root)
         self.counter, self.workers = clients.Counter(self), clients.workers(self)
-        self.faults, self.backups = Faults(self), Backups(self)
+        self.faults, self.backups, self.mirrors = Faults(self), Backups(self), Mirrors(self)
         self.load(stack)
         self.check()
 
@@ -75,6 +77,7 @@ class Run:
         self.counter.start()
         threads = [journal.repeat(worker.step, worker.pause_seconds / self.options.rate, stopping) for worker in self.workers]
         threads.append(journal.repeat(self.backups.step, min(90, 20 + self.options.minutes), stopping))
+        threads.append(journal.repeat(self.mirrors.step, SAMPLE_SECONDS, stopping))
         self.resources, start = Resources(self), time.monotonic()
         sampler = journal.repeat(self.resources.step, SAMPLE_SECONDS, measured)
         journal.repeat(self.show_progress, PROGRESS_SECONDS, measured)
@@ -130,7 +133,7 @@ class Run:
         with concurrent.futures.ThreadPoolExecutor(len(self.cluster.nodes)) as pool:
             for node in self.cluster.nodes:
                 pool.submit(self.journal.attempt, self.check_node, node)
-        for step in (self.counter.check, self.backups.step, self.check_store, self.check_replicas):
+        for step in (self.counter.check, self.mirrors.check, self.backups.step, self.check_store, self.check_replicas):
             self.journal.attempt(step)
 
     def check_node(self, node):

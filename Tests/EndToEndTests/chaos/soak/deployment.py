@@ -6,7 +6,7 @@ import threading
 
 from support.certificates import Certificate, Mount
 from support.keyring import encryption_section
-from support.outside import OutsideBucket, stores_section
+from support.outside import OutsideBucket, mirrors_section, stores_section
 from support.sites import Sites
 
 from chaos.checkpoints import post
@@ -15,6 +15,7 @@ from chaos.soak.journal import PATIENCE_SECONDS, Unanswered, insist, wait_for
 ADMIN_SECONDS = 180
 DAY_SECONDS = 10
 STORE = "far"
+MIRRORED = ("small", "large")
 PLAN = {"voters": {"east": 3}, "stable_after_ms": 2000, "replace_after_ms": 15_000, "replace_every_ms": 0}
 
 
@@ -41,7 +42,10 @@ class Deployment(Sites):
         certificate = self.authority.issue()
         self.mount = Mount(directory / "tls", certificate, self.authority)
         self.tls = self.authority.client(self.authority.issue("administrator"))
-        self.outside = OutsideBucket(ceph.address, directory, STORE, (certificate.file, certificate.key_file))
+        self.outside, *copies = (
+            OutsideBucket(ceph.address, directory, name, (certificate.file, certificate.key_file)) for name in (STORE, *MIRRORED))
+        self.copies = dict(zip(MIRRORED, copies))
+        mirrors = [copy.mirror(copy.name, copy_deletions=True, ca_file=self.authority.file) for copy in copies]
         master_key = directory / "master-key"
         master_key.touch(0o600)
         master_key.write_text(secrets.token_hex(32))
@@ -60,7 +64,7 @@ class Deployment(Sites):
             replication={"request_timeout_ms": 5000, "bodies": "{orphan_grace: 120, scrub_period: 600}"},
             # The first line continues the section `metadata`.
             extra=f"  change_feed: {{max_bytes: {1 << 20}}}\nlifecycle: {{day_seconds: {DAY_SECONDS}}}\n"
-            + self.keys_section + stores_section(store))
+            + self.keys_section + stores_section(store) + mirrors_section(*mirrors))
 
     def _make(self, *arguments):
         node = super()._make(*arguments)

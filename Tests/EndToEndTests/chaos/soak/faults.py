@@ -143,9 +143,10 @@ class Faults:
     def failing_store(self):
         kind = self.dice.choice(["slow", "lost", "cut", "throttled", "broken"])
         self.journal.note(f"the store's fault is {kind}")
-        with self.cluster.outside.proxy.fault(kind) as fault:
+        with contextlib.ExitStack() as stack:
+            faults = [stack.enter_context(each.proxy.fault(kind)) for each in (self.cluster.outside, *self.cluster.copies.values())]
             self.last()
-            wait_for(lambda: fault.hits, "a request to the store")
+            wait_for(lambda: faults[0].hits, "a request to the store")
 
     def move(self):
         self.cluster.command("/buckets/archive/place", {"in": next(self.places), "move": True})
