@@ -102,7 +102,7 @@ def put(s3, objects, **options):
 
 
 def status(cluster):
-    run = rustfs_admin("mirror", "status", "away", "--json", node=cluster.wait_for_leader())
+    run = rustfs_admin("mirror", "status", "away", "--output", "json", node=cluster.wait_for_leader())
     assert run.code == 0, run
     return run.document["mirrors"][0]
 
@@ -111,7 +111,7 @@ def settle(cluster):
     """Waits until the mirror has nothing left to do, and returns its status."""
     def settled():
         found = status(cluster)
-        return found["state"] == "following" and not found["lag_seconds"] and found
+        return found["state"] == "following" and not found["lag_ms"] and found
 
     return wait_until(settled, 60, lambda: status(cluster))
 
@@ -172,7 +172,7 @@ def test_versions_arrive_once_and_in_order_through_an_outage_and_a_leaders_death
         down.wait()
         leader.kill()
         cluster.wait_until_ready(nodes=[node for node in cluster.nodes if node.process])
-        wait_until(lambda: status(cluster)["state"] == "failing" and status(cluster)["lag_seconds"], 60, lambda: status(cluster))
+        wait_until(lambda: status(cluster)["state"] == "failing" and status(cluster)["lag_ms"], 60, lambda: status(cluster))
         s3.delete_object(Bucket="files", Key="k2")
     copy.wait_for({"k1": b"c"})
     settle(cluster)
