@@ -195,7 +195,7 @@ let package = Package(
         module(
             "Sources/Interfaces/Mirroring",
             [
-                "Encryption", "Engines", "FeedDelivery", "MetadataState", "Migration", "S3API", "S3Requests", "TextFormats",
+                "Encryption", "Engines", "FeedDelivery", "MetadataState", "Migration", "S3Requests", "TextFormats",
                 "Crypto",
                 "Logging", "NIOCore", "NIOHTTP1",
             ]),

@@ -70,6 +70,11 @@ extension BucketCopy {
             // An attempt that has failed may have had an effect.
             var unused = step.present
             try await attempt(step.key, in: bucket) {
+                if maker == .other, !options.isDryRun, !step.history.isEmpty, step.key.bytes.first == UInt8(ascii: "/"),
+                    try await target.dropsLeadingSlash(of: step.key, in: bucket)
+                {
+                    throw MigrationError("the destination would store it under another key: rename it")
+                }
                 let known = unused.take()
                 do { try await update(step, from: known, leftovers, clock, progress) } catch let error as MigrationError
                     where error.status == 412 && known?.isEmpty == true

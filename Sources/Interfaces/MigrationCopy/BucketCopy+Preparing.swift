@@ -123,7 +123,7 @@ extension BucketCopy {
     private func isReadThrough(_ bucket: String) async throws -> Bool {
         let query = ["versions": "", "max-keys": "1", "prefix": options.prefix.isEmpty ? nil : options.prefix]
         do { try await target.send(.init(bucket: bucket, query: query)) } catch let error as MigrationError
-            where error.status == 501
+            where error.isUnsupported
         {
             return true
         }

@@ -67,7 +67,7 @@ extension S3Client {
             do { try await send(feature.question(in: bucket, key: key)) } catch let error as MigrationError
                 where !error.isTransient
             {
-                if error.status == 501 { lacking.insert(feature) }
+                if error.isUnsupported { lacking.insert(feature) }
             }
         }
         return lacking

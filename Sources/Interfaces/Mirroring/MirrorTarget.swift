@@ -30,7 +30,12 @@ struct MirrorTarget: CopyDestination {
     {
         (bucket, self.settings, self.encryption) = (settings.toBucket, settings, encryption)
         let listing = ["list-type": "2", "max-keys": "1", "prefix": settings.prefix]
-        let headers = try await client.send(.init(bucket: bucket, query: listing)).headers
+        let headers: HTTPHeaders
+        do { headers = try await client.send(.init(bucket: settings.toBucket, query: listing)).headers } catch let error
+            as MigrationError where error.code == "NoSuchBucket"
+        {
+            throw MigrationError("\(settings.url) has no bucket '\(settings.toBucket)': create it there", kind: error.kind)
+        }
         (isOurs, isMinIO) = (headers.areOurs, headers.areOfMinIO)
         var client = client
         client.listsInOrder = isOurs
@@ -40,7 +45,7 @@ struct MirrorTarget: CopyDestination {
             try await client.send(.init(bucket: bucket, key: Self.unusedKey(prefix: settings.prefix), query: ["tagging": ""]))
             hasTags = true
         } catch let error as MigrationError where !error.isTransient {
-            hasTags = error.status != 501 && error.code != "NotImplemented"
+            hasTags = !error.isUnsupported
         }
     }
 
@@ -49,25 +54,11 @@ struct MirrorTarget: CopyDestination {
         return ObjectKey(validated: Array("\(prefix).rustfs-mirror-\(String(UInt64.random(in: 0...(.max)), radix: 36))".utf8))
     }
 
-    /// Begins an upload and aborts it after `body`, which leaves nothing behind at any server.
-    private func withUpload<Value>(
-        prefix: String? = nil, headers: [String: String] = [:],
-        _ body: (_ key: ObjectKey, _ id: String, _ answer: XMLElement) async throws -> Value
-    ) async throws -> Value {
-        let key = Self.unusedKey(prefix: prefix ?? settings.prefix)
-        let request = S3Client.Request(method: .POST, bucket: bucket, key: key, query: ["uploads": ""], headers: headers)
-        let answer = try await client.document("InitiateMultipartUploadResult", request)
-        guard let id = answer.value("UploadId") else { throw MigrationError("the upload has no id") }
-        let result: Result<Value, any Error>
-        do { result = .success(try await body(key, id, answer)) } catch { result = .failure(error) }
-        await Task { await EndpointTarget(self, key: key, newest: nil).abort(id) }.value
-        return try result.get()
-    }
-
     /// Whether the bucket is the one of its name in this cluster. No address tells that, since a proxy may be in between.
     func isIn(_ engine: any CoordinatedEngine) async throws -> Bool {
         let local = BucketReference(name: bucket, requiredOwner: nil)
-        return try await withUpload { key, _, _ in
+        let key = Self.unusedKey(prefix: settings.prefix)
+        return try await client.probe(key, in: bucket) { _ in
             try await !engine.listMultipartUploads(ListMultipartUploads(bucket: local, prefix: key.bytes)).uploads.isEmpty
         }
     }
@@ -83,8 +74,9 @@ struct MirrorTarget: CopyDestination {
                 $0.isEmpty ? nil : $0
             }
             do {
-                let isConfirmed = try await withUpload(headers: headers) { key, id, _ in
-                    let query = ["uploadId": id, "partNumber": "1"]
+                let key = Self.unusedKey(prefix: settings.prefix)
+                let isConfirmed = try await client.probe(key, in: bucket, headers: headers) { upload in
+                    let query = ["uploadId": upload.id, "partNumber": "1"]
                     return try await client.send(.init(method: .PUT, bucket: bucket, key: key, query: query, body: [0]))
                         .headers.contains(name: Self.encryptionHeader)
                 }
@@ -102,18 +94,16 @@ struct MirrorTarget: CopyDestination {
     func obstacle(to key: ObjectKey) async throws -> String? {
         var isAlias = isMinIO && key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
         if !isAlias, !isOurs, key.bytes.first == UInt8(ascii: "/") {
-            isAlias = try await dropsLeadingSlash.value { try await probeLeadingSlash() }
+            isAlias = try await dropsLeadingSlash.value {
+                let key = Self.unusedKey(prefix: settings.prefix.isEmpty ? "/" : settings.prefix)
+                do { return try await client.dropsLeadingSlash(of: key, in: bucket) } catch let error as MigrationError
+                    where error.isAboutObject
+                {
+                    return false
+                }
+            }
         }
         return isAlias ? "the target would store it under another key" : nil
-    }
-
-    /// MinIO and Garage take `/a` for `a`. Garage does not name itself, but both say which key an upload has got.
-    private func probeLeadingSlash() async throws -> Bool {
-        do {
-            return try await withUpload(prefix: settings.prefix.isEmpty ? "/" : nil) { _, _, answer in
-                answer.value("Key").map { $0.utf8.first != UInt8(ascii: "/") && !$0.hasPrefix("%2F") } ?? false
-            }
-        } catch let error as MigrationError where error.isAboutObject { return false }
     }
 
     func headers(for object: SourceObject) async throws -> [String: String] {

@@ -1,9 +1,6 @@
 import Engines
 import MetadataState
 import Migration
-import NIOCore
-import NIOHTTP1
-import S3API
 import S3Requests
 import Synchronization
 
@@ -29,7 +26,7 @@ extension MirroredKey {
                     let lacksTags = try await copy(object, to: endpoint, progress: progress)
                     mirror.state.withLock { $0.count(copied: 1, bytes: object.size) }
                     hasObject = true
-                    if lacksTags { try await setTags(try object.attributes().tags, version: nil) }
+                    if lacksTags { try await setTags(of: object, version: nil) }
                 case .delete:
                     guard hasObject else { continue }
                     try await endpoint.putDeleteMarker()
@@ -37,7 +34,7 @@ extension MirroredKey {
                     hasObject = false
                 case .tag(let id, let copy):
                     guard let object = try await original(id) else { continue }
-                    try await setTags(try object.attributes().tags, version: copy)
+                    try await setTags(of: object, version: copy)
                 }
             } catch let error as MigrationError where error.isAboutObject {
                 obstacle = "the target refuses \(error.code == "InvalidTag" ? "its tags" : "it"): \(error)"
@@ -80,21 +77,7 @@ extension MirroredKey {
             && field.value.utf8.allSatisfy { $0 == 0x09 || $0 >= 0x20 && $0 != 0x7F }
     }
 
-    private func setTags(_ tags: [ResourceTag], version: String?) async throws {
-        var request = S3Client.Request(
-            method: .DELETE, bucket: target.bucket, key: key, query: ["tagging": "", "versionId": version])
-        if !tags.isEmpty {
-            var document = XMLWriter(root: "Tagging")
-            document.open("TagSet")
-            for tag in tags {
-                document.open("Tag")
-                document.element("Key", tag.key)
-                document.element("Value", tag.value)
-                document.close("Tag")
-            }
-            document.close("TagSet")
-            (request.method, request.body) = (.PUT, Array(document.finish(root: "Tagging").readableBytesView))
-        }
-        try await target.client.send(request)
+    private func setTags(of object: SourceObject, version: String?) async throws {
+        try await target.client.setTags(object.attributes().tags, of: key, version: version, in: target.bucket)
     }
 }

@@ -13,7 +13,7 @@ actor Remembered<Value: Sendable> {
         if let staleAt, staleAt <= .now { (asking, self.staleAt) = (nil, nil) }
         let task = asking ?? Task { try await answer(ask) }
         asking = task
-        // Callers are cancelled only when the node stops.
+        // A node that stops must not wait for the answer. Other callers then fail once, and ask again.
         return try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {

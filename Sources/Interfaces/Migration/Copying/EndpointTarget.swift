@@ -1,8 +1,6 @@
 import Authorization
 package import MetadataState
-import NIOCore
 package import NIOHTTP1
-import S3API
 package import S3Requests
 import SharedOperations
 import TextFormats
@@ -78,11 +76,7 @@ package actor EndpointTarget: CopyTarget {
         var headers = try await destination.headers(for: object)
         // The object would get this checksum anyway, but the answers for its parts would not have it.
         if destination.isOurs { headers["x-amz-checksum-algorithm"] = "CRC64NVME" }
-        let request = S3Client.Request(method: .POST, bucket: bucket, key: key, query: ["uploads": ""], headers: headers)
-        guard let id = try await client.document("InitiateMultipartUploadResult", request).value("UploadId") else {
-            throw MigrationError("the upload has no id")
-        }
-        return id
+        return try await client.beginUpload(of: key, in: bucket, headers: headers).id
     }
 
     private func abortOpenUploads() async throws {
@@ -112,24 +106,16 @@ package actor EndpointTarget: CopyTarget {
     }
 
     package func complete(_ upload: String, _ parts: [String], of object: SourceObject) async throws {
-        let list = parts.enumerated().map { "<Part><PartNumber>\($0 + 1)</PartNumber><ETag>\($1)</ETag></Part>" }
-        let request = S3Client.Request(
-            method: .POST, bucket: bucket, key: key, query: ["uploadId": upload], headers: condition,
-            body: Array("<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>".utf8))
-        let (answer, body) = try await client.send(request)
-        guard let etag = (try? XMLReader.read(body))?.value("ETag") else {
-            throw MigrationError("the response is not a valid CompleteMultipartUploadResult", kind: .unreachable)
-        }
-        (newest, lastAnswer) = (etag, answer)
+        let completed = try await client.completeUpload(upload, bucket: bucket, key: key, tags: parts, condition: condition)
+        let answer = completed.headers
+        (newest, lastAnswer) = (completed.etag, answer)
         await destination.finish(object, key: key, answer: answer)
         // Ceph 16 damages the tags that come with the start of an upload.
         guard !destination.isOurs, try await destination.headers(for: object)["x-amz-tagging"] != nil else { return }
         try await client.setTags(object.attributes().tags, of: key, version: answer.first(name: "x-amz-version-id"), in: bucket)
     }
 
-    package func abort(_ upload: String) async {
-        _ = try? await client.send(.init(method: .DELETE, bucket: bucket, key: key, query: ["uploadId": upload]))
-    }
+    package func abort(_ upload: String) async { await client.abortUpload(upload, of: key, in: bucket) }
 
     /// With SSE-KMS, the ETag is not an MD5.
     private func check(_ answer: HTTPHeaders, against bytes: SourceBytes) async throws {
@@ -137,25 +123,6 @@ package actor EndpointTarget: CopyTarget {
         guard let crc = await bytes.crc64, answer.first(name: crc.algorithm.headerName) == Base64.encode(crc.digest) else {
             throw MigrationError.mismatch
         }
-    }
-}
-
-extension S3Client {
-    package func setTags(_ tags: [ResourceTag], of key: ObjectKey, version: String?, in bucket: String) async throws {
-        var request = Request(method: .DELETE, bucket: bucket, key: key, query: ["tagging": "", "versionId": version])
-        if !tags.isEmpty {
-            var document = XMLWriter(root: "Tagging")
-            document.open("TagSet")
-            for tag in tags {
-                document.open("Tag")
-                document.element("Key", tag.key)
-                document.element("Value", tag.value)
-                document.close("Tag")
-            }
-            document.close("TagSet")
-            (request.method, request.body) = (.PUT, Array(document.finish(root: "Tagging").readableBytesView))
-        }
-        try await retrying(with: backoff) { [request] in _ = try await send(request) }
     }
 }
 

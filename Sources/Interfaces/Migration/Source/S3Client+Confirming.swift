@@ -30,7 +30,7 @@ extension S3Client {
             let above = ObjectKey(validated: Array(key.bytes[..<end]))
             do {
                 if try await listsVersions(of: above, in: bucket) { return true }
-            } catch let error as MigrationError where error.status == 501 { return false }
+            } catch let error as MigrationError where error.isUnsupported { return false }
         }
         return false
     }

@@ -126,7 +126,7 @@ extension S3Client {
         do {
             return try await (document("Tagging", tagging).child("TagSet")?.children ?? [])
                 .map { ResourceTag(key: $0.child("Key")?.text ?? "", value: $0.child("Value")?.text ?? "") }
-        } catch let error as MigrationError where error.status == 501 { return [] }
+        } catch let error as MigrationError where error.isUnsupported { return [] }
     }
 }
 
