@@ -323,3 +323,11 @@ def test_keys_that_minio_would_hide_or_rename_are_refused(ours, other, name):
         assert (set(failures(report)), report["copied"]) == ({f"{name}/{key}" for key in odd}, copied)
     assert "hide the prefix" in failures(migrate(ours, other, name, "--prefix", "a/", code=1))[name]
     assert (keys(other.s3, name), history(other.s3, name, "lead")) == (["a", "folder/", "lead"], [b"lead"])
+
+
+def test_a_key_that_garage_would_rename_is_refused(ours, other, name):
+    only(other, "garage")
+    fill(ours, name, [("/lead", b"slash"), ("lead", b"lead")])
+    assert set(failures(migrate(ours, other, name, code=1))) == {f"{name}//lead"}
+    assert other.s3.get_object(Bucket=name, Key="lead")["Body"].read() == b"lead"
+    assert not other.s3.list_multipart_uploads(Bucket=name).get("Uploads")
