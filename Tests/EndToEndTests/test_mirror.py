@@ -190,7 +190,7 @@ def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
         put(s3, {"k": b"old"})
         slow.wait()
         freeze(leader.process)
-        wait_until(lambda: any((node.status() or {}).get("role") == "leader" for node in others), 60, "another leader")
+        wait_until(lambda: any((node.status() or {}).get("leader_id") == node.number for node in others), 60, "another leader")
         copy.wait_for(put(make_client(others[0], retries={"max_attempts": 5}), {"k": b"new"}))
     copy.wait_for({"k": b"old"})
     leader.process.send_signal(signal.SIGCONT)
@@ -208,7 +208,7 @@ def test_a_restore_or_a_new_cluster_deletes_nothing_at_the_target(own_cluster, m
     copy.wait_for({"kept": b"1", "changed": b"new", "later": b"only at the target"})
     settle(cluster)
 
-    run = rustfs_admin("metadata", "snapshot", "restore", "--from", tmp_path / "night.snap", "--yes", node=cluster.nodes[0])
+    run = rustfs_admin("metadata", "snapshot", "restore", "--path", tmp_path / "night.snap", "--yes", node=cluster.nodes[0])
     assert run.code == 0, run
     restored = {"kept": b"1", "changed": b"old", "deleted": b"back", "later": b"only at the target"}
     copy.wait_for(restored)
@@ -222,6 +222,7 @@ def test_a_restore_or_a_new_cluster_deletes_nothing_at_the_target(own_cluster, m
     assert set(copy.objects()) == {*restored, "first"}
 
 
+@pytest.mark.long
 def test_a_mirror_that_has_fallen_behind_the_feed_catches_up(own_cluster, make_copy):
     copy = make_copy()
     cluster = own_cluster(1, extra=copy.section())
