@@ -23,6 +23,18 @@ class Disguise(Handler):
         kept = [(name, value) for name, value in headers if name.lower() != "server" and "rustfs" not in name.lower()]
         super().answer(status, kept, body, is_cut)
 
+    def forward(self):
+        """Gives one of the proxy's `lies`, each once, in place of the server's answer."""
+        for lie in getattr(self.server, "lies", []):
+            method, part, status, body = lie
+            if self.command == method and part in self.path:
+                self.server.lies.remove(lie)
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                return self.answer(status, [], body.encode())
+        return super().forward()
+
+    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
+
 
 @pytest.fixture(scope="module")
 def other(workspace):
@@ -197,29 +209,92 @@ def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
     copy.wait_for({"k": b"new"})
 
 
-def test_a_restore_or_a_new_cluster_deletes_nothing_at_the_target(own_cluster, make_copy, tmp_path):
+def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, make_copy, tmp_path):
     copy = make_copy()
     section = copy.section(copy_deletions=True)
     cluster, s3 = start(own_cluster, section)
-    put(s3, {"kept": b"1", "changed": b"old", "deleted": b"back"}, Metadata={"era": "old"})
+    enable_versions(s3, "files")
+    put(s3, {"kept": b"1", "changed": b"old", "deleted": b"back", "revived": b"first"}, Metadata={"era": "old"})
+    s3.delete_object(Bucket="files", Key="revived")
     backups.create(cluster.nodes[0], tmp_path / "night.snap")
-    put(s3, {"kept": b"1", "changed": b"new", "later": b"only at the target"}, Metadata={"era": "new"})
+    newer = put(s3, {"kept": b"1", "changed": b"new", "later": b"later", "revived": b"second"}, Metadata={"era": "new"})
     s3.delete_object(Bucket="files", Key="deleted")
-    copy.wait_for({"kept": b"1", "changed": b"new", "later": b"only at the target"})
+    copy.wait_for(newer)
     settle(cluster)
 
     run = rustfs_admin("metadata", "snapshot", "restore", "--path", tmp_path / "night.snap", "--yes", node=cluster.nodes[0])
     assert run.code == 0, run
-    restored = {"kept": b"1", "changed": b"old", "deleted": b"back", "later": b"only at the target"}
-    copy.wait_for(restored)
-    settle(cluster)
+    copy.wait_for(newer | {"deleted": b"back"})
+    assert [each["key"] for each in settle(cluster)["skipped"]] == ["changed"]
+    assert copy.objects() == newer | {"deleted": b"back"}
     assert copy.s3.head_object(Bucket=copy.name, Key="kept")["Metadata"] == {"era": "old"}
+    wanted = newer | {"deleted": b"back"} | put(s3, {"changed": b"written again"})
+    copy.wait_for(wanted)
+    assert settle(cluster)["skipped"] == []
 
     cluster.close()
     cluster, s3 = start(own_cluster, section)
-    copy.wait_for(restored | put(s3, {"first": b"of the new cluster"}))
+    wanted |= put(s3, {"first": b"of the new cluster"})
+    copy.wait_for(wanted)
     settle(cluster)
-    assert set(copy.objects()) == {*restored, "first"}
+    assert copy.objects() == wanted
+
+
+def test_deleting_the_newest_version_does_not_roll_the_copy_back(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster, copy.section())
+    enable_versions(s3, "files")
+    copy.wait_for(put(s3, {"k": b"older"}))
+    newest = s3.put_object(Bucket="files", Key="k", Body=b"newest")["VersionId"]
+    copy.wait_for({"k": b"newest"})
+    restart(cluster, cluster.extra)
+    s3.delete_object(Bucket="files", Key="k", VersionId=newest)
+    wanted = {"k": b"newest"} | put(s3, {"after": b"x"})
+    copy.wait_for(wanted)
+    restart(cluster, cluster.extra)
+    assert [each["key"] for each in settle(cluster)["skipped"]] == ["k"]
+    assert copy.objects() == wanted
+
+
+@pytest.mark.parametrize("lie", [
+    ("PUT", "/k", 400, "<Error><Code>InvalidArgument</Code></Error>"),
+    ("GET", "versioning", 200, "<VersioningConfiguration/>"),
+    ("GET", "prefix=k", 200, "<ListVersionsResult><IsTruncated>false</IsTruncated></ListVersionsResult>"),
+], ids=["refusal", "versioning", "listing"])
+def test_one_wrong_answer_neither_loses_nor_repeats_a_version(own_cluster, make_copy, lie):
+    copy = make_copy()
+    enable_versions(copy.s3, copy.name)
+    cluster, s3 = start(own_cluster)
+    enable_versions(s3, "files")
+    bodies = [b"1", b"2", b"3"]
+    for body in bodies:
+        put(s3, {"k": body})
+    copy.s3.put_object(Bucket=copy.name, Key="k", Body=b"1")
+    copy.proxy.lies = [lie]
+    restart(cluster, copy.section())
+    copy.wait_for({"k": b"3"})
+    settle(cluster)
+    assert (history(copy.s3, copy.name, "k"), copy.proxy.lies) == ((bodies, False), [])
+
+
+def test_a_mirror_that_may_not_write_is_failing(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster)
+    put(s3, {"k": b"x"})
+    with copy.proxy.fault("denied", method="PUT"):
+        restart(cluster, copy.section())
+        wait_until(lambda: status(cluster).get("last_comparison_age_ms") is not None, 60, "a comparison")
+        assert status(cluster)["state"] == "failing"
+
+
+def test_the_deletions_of_a_bucket_that_is_gone_are_copied(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster, copy.section(copy_deletions=True))
+    copy.wait_for(put(s3, {"a": b"1", "b": b"2"}))
+    with copy.proxy.fault("down"):
+        s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": "a"}, {"Key": "b"}]})
+        s3.delete_bucket(Bucket="files")
+    copy.wait_for({})
 
 
 @pytest.mark.long

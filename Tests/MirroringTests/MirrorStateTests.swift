@@ -18,18 +18,19 @@ struct MirrorStateTests {
     private func following() throws -> MirrorState {
         var state = MirrorState()
         state.note(.began, now: 1)
-        state.end(try begin(&state, at: 1), extraCount: 0, isWhole: true, now: 2)
+        state.end(try begin(&state, at: 1), upTo: 3, extraCount: 0, hasFailed: false, now: 2)
         return state
     }
 
-    @Test("A pass runs at the start, after a day, and when the clock was set far back")
+    @Test("A pass runs at the start and once more soon after, after a day, and when the clock was set far back")
     func schedule() throws {
         var state = MirrorState()
         #expect(state.beginPass(now: 1) == nil)
         state = try following()
         #expect(state.status.state == .following)
+        state.end(try begin(&state, at: Self.hour / 10), upTo: 3, extraCount: 0, hasFailed: false, now: Self.hour / 10)
         #expect(state.beginPass(now: 23 * Self.hour) == nil)
-        state.end(try begin(&state, at: 25 * Self.hour), extraCount: 0, isWhole: true, now: 25 * Self.hour)
+        state.end(try begin(&state, at: 25 * Self.hour), upTo: 3, extraCount: 0, hasFailed: false, now: 25 * Self.hour)
         #expect(state.beginPass(now: Self.hour) != nil)
     }
 
@@ -37,11 +38,11 @@ struct MirrorStateTests {
     func mark() throws {
         var state = try following()
         state.read(revision: 7)
-        #expect(state.followedMark == 0)
+        #expect(state.markToSave == 3)
         state.note(.idle, now: 3)
-        #expect(state.followedMark == 7)
+        #expect(state.markToSave == 7)
         state.note(.gap(after: Self.position), now: 4)
-        #expect(state.followedMark == nil)
+        #expect(state.markToSave == nil)
     }
 
     @Test("A gap during a pass needs another one, and the mirror is behind until that ends")
@@ -52,10 +53,10 @@ struct MirrorStateTests {
         state.note(.waiting(since: 5, keptSince: 5), now: 9)
         state.note(.gap(after: Self.position), now: 10)
         state.note(.idle, now: 11)
-        state.end(first, extraCount: 0, isWhole: true, now: 12)
-        #expect(state.followedMark == nil && state.status.behindSince == 5 && state.status.state == .comparing)
-        state.end(try begin(&state, at: 12), extraCount: 0, isWhole: true, now: 13)
-        #expect(state.followedMark != nil && state.status.behindSince == nil)
+        state.end(first, upTo: 3, extraCount: 0, hasFailed: false, now: 12)
+        #expect(state.markToSave == nil && state.status.behindSince == 5 && state.status.state == .comparing)
+        state.end(try begin(&state, at: 12), upTo: 3, extraCount: 0, hasFailed: false, now: 13)
+        #expect(state.markToSave != nil && state.status.behindSince == nil)
     }
 
     @Test("Skipped keys are counted beyond those that are named, retried within the hour, and forgotten when they are gone")
@@ -66,8 +67,30 @@ struct MirrorStateTests {
         #expect(state.status.skippedCount == 10_049 && state.status.skipped.count == 100)
         let pass = try begin(&state, at: Self.hour + 3)
         state.settle(key(5), obstacle: "still", now: Self.hour + 3)
-        state.end(pass, extraCount: 0, isWhole: true, now: Self.hour + 4)
+        state.end(pass, upTo: 3, extraCount: 0, hasFailed: false, now: Self.hour + 4)
         #expect(state.status.skippedCount == 1 && state.status.skipped.map(\.reason) == ["still"])
+    }
+
+    @Test("The saved mark stays below a refused version, while this node's own goes on")
+    func refused() throws {
+        var state = try following()
+        state.read(revision: 9)
+        state.settle(key(1), obstacle: "tags", hiddenFrom: 6, now: 3)
+        state.note(.idle, now: 3)
+        #expect(state.markToSave == 5 && state.isInDoubt(key(1)))
+        #expect(try begin(&state, at: 2 * Self.hour).mark == 9)
+        state.settle(key(1), obstacle: nil, now: 4)
+        #expect(state.markToSave == 9)
+    }
+
+    @Test("A pass in which keys have failed leaves the mirror failing and behind, and is soon repeated")
+    func failedKeys() throws {
+        var state = MirrorState()
+        state.note(.began, now: 1)
+        state.end(try begin(&state, at: 1), upTo: 3, extraCount: 0, hasFailed: true, now: 2)
+        #expect(state.status.state == .failing && state.status.behindSince == 2)
+        state.end(try begin(&state, at: 10_002), upTo: 3, extraCount: 0, hasFailed: false, now: 10_003)
+        #expect(state.status.state == .following && state.status.behindSince == nil)
     }
 
     @Test("A node that is no longer the leader reports no lag, and keeps its last error")

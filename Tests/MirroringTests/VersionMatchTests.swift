@@ -10,7 +10,9 @@ struct VersionMatchTests {
     }
 
     private func missing(ours: String, theirs: String, isCut: Bool = false) -> String? {
-        VersionMatch(ours: contents(ours), theirs: contents(theirs)[...], isCut: isCut).map { String(ours.dropFirst($0.last + 1)) }
+        VersionMatch(ours: contents(ours), theirs: contents(theirs)[...], isCut: isCut).map {
+            String(ours.dropFirst($0.last + 1))
+        }
     }
 
     @Test(

@@ -79,7 +79,7 @@ extension Mirror {
     private func difference(in pair: KeyPairs.Pair) async throws -> MirrorDifference? {
         let key = pair.sides.key
         if !pair.ours.isEmpty {
-            let plan = try await pair.sides.plan(for: .comparison(isSettled: false))
+            let plan = try await pair.sides.plan(for: .comparison(.init(isListed: !pair.theirs.isEmpty)))
             if !plan.steps.isEmpty {
                 return MirrorDifference(key: key, kind: plan.difference, reason: state.withLock { $0.obstacle(of: key) })
             }

@@ -64,12 +64,11 @@ package final class Mirror: Sendable {
         }
     }
 
-    /// Nil: the mirrored bucket does not exist.
-    func sides(of key: ObjectKey) async throws -> MirroredKey? {
-        guard let bucket = try await bucket(named: settings.bucket) else { return nil }
+    private func sides(of key: ObjectKey) async throws -> MirroredKey {
         let target = try await target()
+        let versioning = try await bucket(named: settings.bucket)?.versioning ?? .unversioned
         return MirroredKey(
-            mirror: self, target: target, key: key, copiesVersions: target.hasVersions && bucket.versioning != .unversioned)
+            mirror: self, target: target, key: key, copiesVersions: target.hasVersions && versioning != .unversioned)
     }
 
     /// Brings the key's copy up to date.
@@ -87,29 +86,35 @@ package final class Mirror: Sendable {
                 return false
             }
             let seenIndex = try await engine.index(of: .eventual)
-            let hasLacked = try await write(key, for: cause, progress: progress)
-            await turns.end(key, copiedIndex: seenIndex)
-            return hasLacked
+            let plan = try await write(key, for: cause, progress: progress)
+            // A change that is still to come may show that what was held back is a new write after all.
+            await turns.end(key, copiedIndex: plan.isHeld ? nil : seenIndex)
+            return !plan.steps.isEmpty
         } catch {
             await turns.end(key, copiedIndex: nil)
             throw error
         }
     }
 
-    private func write(_ key: ObjectKey, for cause: KeyCause, progress: @escaping @Sendable () -> Void) async throws -> Bool {
-        guard let sides = try await sides(of: key) else { return false }
+    private func write(_ key: ObjectKey, for cause: KeyCause, progress: @escaping @Sendable () -> Void) async throws -> KeyPlan
+    {
+        let sides = try await sides(of: key)
         let start = ContinuousClock.now
         let plan = try await sides.plan(for: cause)
         do {
-            let obstacle = try await sides.perform(plan, progress: progress) { [engine] in engine.isInCharge }
-            state.withLock { $0.settle(key, obstacle: obstacle, now: now) }
+            let refusal = try await sides.perform(plan, progress: progress) { [engine] in engine.isInCharge }
+            // Any listing shows an object that is missing altogether.
+            let isHidden = refusal != nil && (cause.comparison == nil || plan.difference != .missing)
+            state.withLock {
+                $0.settle(key, obstacle: refusal ?? plan.obstacle, hiddenFrom: isHidden ? plan.revision : nil, now: now)
+            }
         } catch {
-            if (error as? MigrationError)?.kind == .unreachable { state.withLock { $0.doubt(now: now) } }
+            if (error as? MigrationError)?.isTransient == true { state.withLock { $0.doubt(now: now) } }
             await repairIfReplaced(sides, since: start)
             throw error
         }
         if !plan.steps.isEmpty { await repairIfReplaced(sides, since: start) }
-        return !plan.steps.isEmpty
+        return plan
     }
 
     /// A write of a former leader may have arrived after its successor's write of a later change, which it has to put back.
@@ -122,7 +127,7 @@ package final class Mirror: Sendable {
             // The successor may still be on its way to the key, and then needs no help.
             try? await Task.sleep(for: .seconds(2))
             guard (try? await engine.awaitRead(.linearizable)) != nil,
-                let plan = try? await sides.plan(for: .comparison(isSettled: false))
+                let plan = try? await sides.plan(for: .repair)
             else { continue }
             if plan.steps.isEmpty || engine.isInCharge { return }
             _ = try? await sides.perform(plan, progress: {}, mayGoOn: { true })
@@ -156,8 +161,10 @@ private struct FeedFollower: FeedConsumer {
         return changes.compactMap { change in
             let cause: KeyCause
             switch change.record.kind {
-            case .objectCreated: cause = .created
-            case .objectDeleted, .deleteMarkerCreated: cause = .deleted
+            case .objectCreated: cause = .created(milliseconds: change.record.timestamp)
+            case .objectDeleted, .deleteMarkerCreated:
+                guard settings.copiesDeletions else { return nil }
+                cause = .deleted
             case .tagsChanged, .metadataChanged: cause = .amended(change.record.versionID)
             case .accessControlListChanged, .bucketCreated, .bucketDeleted, .bucketChanged: return nil
             }

@@ -11,6 +11,8 @@ package struct MirrorState: Sendable {
         fileprivate let number: Int
         /// How often the feed had been interrupted when it began.
         fileprivate let breakCount: Int
+        /// As this node knows it, which also remembers the keys that were left out below it.
+        package let mark: UInt64?
     }
 
     private static let namedCountMax = 100
@@ -23,6 +25,8 @@ package struct MirrorState: Sendable {
     private static let passPauseWithSkipped = 60 * minute
     /// A request that was given up may still take effect, after that of a later change. By then it has.
     private static let passPauseAfterDoubt = 5 * minute
+    /// It doubles while keys keep failing.
+    private static let passPauseAfterFailure: UInt64 = 10_000
 
     private var figures = MirrorStatus()
     private var isInCharge = false
@@ -36,11 +40,16 @@ package struct MirrorState: Sendable {
     private var breakCount = 0
     /// On the clock of `now`.
     private var passDueAt: UInt64?
-    /// A pass has left nothing in doubt, and the feed has been followed without a break since before it began.
-    private var isComplete = false
+    private var failedPassCount = 0
+    /// The former leader's last writes may still arrive, so the first pass is followed by a second one.
+    private var isFirstPass = false
+    /// Where the last pass has brought the mark, if the feed has been followed without a break since before it began.
+    private var passedRevision: UInt64?
     private var readRevision: UInt64 = 0
     private var deliveredRevision: UInt64 = 0
-    private var skipped: [ObjectKey: (reason: String, pass: Int)] = [:]
+    private var skipped: [ObjectKey: (reason: String, pass: Int, hiddenFrom: UInt64?)] = [:]
+    /// The lowest `hiddenFrom` of the keys that are only counted.
+    private var unnamedHiddenFrom = (now: UInt64.max, before: UInt64.max)
     private var unnamedCounts = (now: 0, before: 0)
 
     package init() {}
@@ -57,10 +66,20 @@ package struct MirrorState: Sendable {
         return status
     }
 
-    package var isFailing: Bool { isFeedFailing || isPassFailing }
+    package var isFailing: Bool { isFeedFailing || isPassFailing || failedPassCount > 0 }
 
     /// How far the feed has brought the mark; nil: only a pass can tell.
-    package var followedMark: UInt64? { isComplete ? deliveredRevision : nil }
+    private var followedMark: UInt64? { passedRevision.map { max($0, deliveredRevision) } }
+
+    package var markToSave: UInt64? { followedMark.map(limiting) }
+
+    /// Another node does not know which keys were left out, so its mark must stay below them.
+    package func limiting(_ mark: UInt64) -> UInt64 {
+        let lowest = skipped.values.reduce(min(unnamedHiddenFrom.now, unnamedHiddenFrom.before)) {
+            min($0, $1.hiddenFrom ?? .max)
+        }
+        return min(mark, max(lowest, 1) - 1)
+    }
 
     // MARK: The feed
 
@@ -69,9 +88,10 @@ package struct MirrorState: Sendable {
     package mutating func note(_ news: DeliveryNews, now: UInt64) {
         switch news {
         case .began:
-            (isInCharge, readRevision, deliveredRevision) = (true, 0, 0)
+            (isInCharge, isFirstPass, failedPassCount, readRevision, deliveredRevision) = (true, true, 0, 0, 0)
             noteBreak()
-        case .ended: (isInCharge, isFeedFailing, feedBehindSince, passBehindSince, isComplete) = (false, false, nil, nil, false)
+        case .ended:
+            (isInCharge, isFeedFailing, feedBehindSince, passBehindSince, passedRevision) = (false, false, nil, nil, nil)
         case .gap:
             passBehindSince = passBehindSince ?? feedBehindSince ?? now
             noteBreak()
@@ -85,7 +105,7 @@ package struct MirrorState: Sendable {
         }
     }
 
-    private mutating func noteBreak() { (breakCount, isComplete, passDueAt) = (breakCount + 1, false, 0) }
+    private mutating func noteBreak() { (breakCount, passedRevision, passDueAt) = (breakCount + 1, nil, 0) }
 
     // MARK: Keys
 
@@ -95,20 +115,25 @@ package struct MirrorState: Sendable {
         figures.deletedCount += deleted
     }
 
-    /// - Parameter obstacle: nil: the key's copy is whole.
-    package mutating func settle(_ key: ObjectKey, obstacle: String?, now: UInt64) {
+    /// - Parameters:
+    ///   - obstacle: nil: the key's copy is whole.
+    ///   - hiddenFrom: the lowest revision of what the copy lacks, if listings might not show that.
+    package mutating func settle(_ key: ObjectKey, obstacle: String?, hiddenFrom: UInt64? = nil, now: UInt64) {
         guard let obstacle else { return skipped[key] = nil }
         if skipped.count < Self.skippedCountMax || skipped[key] != nil {
-            skipped[key] = (obstacle, passCount)
+            skipped[key] = (obstacle, passCount, hiddenFrom)
         } else {
             unnamedCounts.now += 1
+            unnamedHiddenFrom.now = min(unnamedHiddenFrom.now, hiddenFrom ?? .max)
         }
         planPass(at: now + Self.passPauseWithSkipped)
     }
 
     package func obstacle(of key: ObjectKey) -> String? { skipped[key]?.reason }
 
-    /// A write has failed without an answer.
+    package func isInDoubt(_ key: ObjectKey) -> Bool { skipped[key]?.hiddenFrom != nil }
+
+    /// A write has failed in a way that leaves its outcome open.
     package mutating func doubt(now: UInt64) { planPass(at: now + Self.passPauseAfterDoubt) }
 
     private mutating func planPass(at time: UInt64) { passDueAt = min(passDueAt ?? .max, time) }
@@ -126,8 +151,10 @@ package struct MirrorState: Sendable {
         guard isInCharge, let due = passDueAt, due <= now || due > now + Self.passPause else { return nil }
         (passDueAt, isPassing, figures.comparedCount) = (nil, true, 0)
         unnamedCounts = (0, max(unnamedCounts.now, unnamedCounts.before))
+        unnamedHiddenFrom = (.max, min(unnamedHiddenFrom.now, unnamedHiddenFrom.before))
         passCount += 1
-        return Pass(number: passCount, breakCount: breakCount)
+        let mark = followedMark.map { min($0, max(unnamedHiddenFrom.before, 1) - 1) }
+        return Pass(number: passCount, breakCount: breakCount, mark: mark)
     }
 
     /// The pass has no mark to go by, or has found something to copy.
@@ -143,14 +170,19 @@ package struct MirrorState: Sendable {
     /// The pass was given up, and begins anew.
     package mutating func abandonPass() { (isPassing, passDueAt) = (false, 0) }
 
-    /// - Parameter isWhole: no key has failed in a way that a listing might hide.
-    package mutating func end(_ pass: Pass, extraCount: UInt64, isWhole: Bool, now: UInt64) {
-        let isUnbroken = pass.breakCount == breakCount
-        (isPassing, isPassFailing, isComplete) = (false, false, isWhole && isUnbroken && isInCharge)
-        if isUnbroken { passBehindSince = nil }
+    /// - Parameters:
+    ///   - revision: the last one from before it began.
+    ///   - hasFailed: a key has failed for a reason that can pass.
+    package mutating func end(_ pass: Pass, upTo revision: UInt64, extraCount: UInt64, hasFailed: Bool, now: UInt64) {
+        let isUnbroken = pass.breakCount == breakCount && isInCharge
+        (isPassing, isPassFailing, passedRevision) = (false, false, isUnbroken ? revision : nil)
+        if hasFailed { passIsBehind(now: now) } else if isUnbroken { passBehindSince = nil }
         skipped = skipped.filter { $0.value.pass == pass.number }
-        unnamedCounts.before = 0
+        (unnamedCounts.before, unnamedHiddenFrom.before) = (0, .max)
         figures.lastComparison = (now, extraCount)
-        planPass(at: now + (isWhole ? Self.passPause : Self.passPauseAfterDoubt))
+        if hasFailed { planPass(at: now + Self.passPauseAfterFailure << min(failedPassCount, 10)) }
+        failedPassCount = hasFailed ? failedPassCount + 1 : 0
+        planPass(at: now + (isFirstPass ? Self.passPauseAfterDoubt : Self.passPause))
+        if isUnbroken { isFirstPass = false }
     }
 }

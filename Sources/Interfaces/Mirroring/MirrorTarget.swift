@@ -20,7 +20,7 @@ struct MirrorTarget: CopyDestination {
     private let settings: MirrorSettings
     /// The headers that make it encrypt an object, or why it cannot.
     private let encryption: Remembered<Result<[String: String], MigrationError>>
-    private let dropsLeadingSlash = Remembered<Bool>(for: .seconds(600))
+    private let dropsLeadingSlash = Remembered<Bool>(for: .seconds(10))
 
     var ownsUploads: Bool { true }
 
@@ -40,7 +40,7 @@ struct MirrorTarget: CopyDestination {
         var client = client
         client.listsInOrder = isOurs
         self.client = client
-        hasVersions = try await client.setting("versioning", of: bucket).map(XMLReader.read)?.value("Status") == "Enabled"
+        hasVersions = try await client.confirmedSetting("versioning", of: settings.toBucket) { $0.value("Status") } == "Enabled"
         do {
             try await client.send(.init(bucket: bucket, key: Self.unusedKey(prefix: settings.prefix), query: ["tagging": ""]))
             hasTags = true
@@ -67,8 +67,12 @@ struct MirrorTarget: CopyDestination {
     func encryptionHeaders() async throws -> Result<[String: String], MigrationError> {
         guard settings.isSecure else { return .failure(MigrationError("it is encrypted, and the mirror's url is not https")) }
         return try await encryption.value {
-            let document = (try? await client.setting("encryption", of: bucket)).flatMap { try? XMLReader.read($0) }
-            let rule = document?.child("Rule")?.child("ApplyServerSideEncryptionByDefault")
+            var rule: XMLElement?
+            do {
+                rule = try await client.confirmedSetting("encryption", of: bucket) {
+                    $0.child("Rule")?.child("ApplyServerSideEncryptionByDefault")
+                }
+            } catch let error as MigrationError where error.status == 403 && !error.isTransient {}
             var headers = [Self.encryptionHeader: rule?.value("SSEAlgorithm") ?? "AES256"]
             headers["x-amz-server-side-encryption-aws-kms-key-id"] = rule?.value("KMSMasterKeyID").flatMap {
                 $0.isEmpty ? nil : $0
@@ -119,6 +123,18 @@ struct MirrorTarget: CopyDestination {
     func finish(_ object: SourceObject, key: ObjectKey, answer: HTTPHeaders) {}
 }
 
+extension S3Client {
+    /// Part of a bucket's setting. One answer that it is absent is not enough.
+    fileprivate func confirmedSetting<Part>(_ name: String, of bucket: String, _ part: (XMLElement) -> Part?) async throws
+        -> Part?
+    {
+        for _ in 0..<2 {
+            if let found = try await setting(name, of: bucket).map(XMLReader.read).flatMap(part) { return found }
+        }
+        return nil
+    }
+}
+
 extension SourceObject {
     var collapsedHeaders: [String: String] { headers.mapValues { $0.split { $0 == " " || $0 == "\t" }.joined(separator: " ") } }
 }
@@ -126,7 +142,9 @@ extension SourceObject {
 extension MigrationError {
     /// The target refuses this one object as it is, so that another attempt is pointless. Missing rights, keys or room are not meant.
     var isAboutObject: Bool {
-        if isTransient || ["Quota", "Token", "Authorization", "Digest"].contains(where: code.contains) { return false }
+        if isTransient || ["Quota", "Token", "Authorization", "Digest", "Incomplete"].contains(where: code.contains) {
+            return false
+        }
         return [400, 413, 414, 431, 501].contains(status)
             || ["XMinioObjectExistsAsDirectory", "XMinioParentIsObject"].contains(code)
     }

@@ -6,7 +6,6 @@ import S3Requests
 struct KeyPlan {
     enum Step {
         case copy(ObjectVersionID)
-        /// It has no effect where there is no object.
         case delete
         /// - Parameter copy: the target's id of the version; nil: its object.
         case tag(ObjectVersionID, copy: String?)
@@ -17,20 +16,12 @@ struct KeyPlan {
     var newest: EntityTag?
     /// Why something of the key cannot be copied.
     var obstacle: String?
+    /// The target keeps an object that is newer than ours.
+    var isHeld = false
+    /// The lowest of the versions that the steps are about.
+    var revision = UInt64.max
     /// How the two sides differ, if there are steps.
     var difference = MirrorDifference.Kind.missing
-}
-
-/// Why a key is looked at.
-enum KeyCause: Sendable {
-    /// The feed says that the key has a new object.
-    case created
-    /// The feed says that the key has lost a version or its object.
-    case deleted
-    /// The feed says that the tags or the metadata of this version have changed.
-    case amended(ObjectVersionID?)
-    /// - Parameter isSettled: it has not changed since the mirror last had it whole.
-    case comparison(isSettled: Bool)
 }
 
 extension MirroredKey {
@@ -44,6 +35,11 @@ extension MirroredKey {
         var (plan, history) = (KeyPlan(), try await history())
         let current = history.last
         (history, plan.obstacle) = try await copyable(history)
+        plan.revision = current?.revision ?? .max
+        let isNew = current.map {
+            cause.showsNewWrite(
+                writtenMilliseconds: $0.writtenMilliseconds, revision: $0.revision, keepsOlder: target.hasVersions)
+        }
         // The absence of a key is no evidence, since a restore or a new cluster also lacks keys.
         var isDeleted = current != nil && current?.content == nil
         if case .deleted = cause, current == nil { isDeleted = true }
@@ -52,28 +48,46 @@ extension MirroredKey {
 
         if copiesVersions {
             try await addVersions(of: history, to: &plan, for: cause)
-        } else if case .created = cause, let wanted, wanted.content?.size ?? 0 <= Self.unaskedByteCountMax, !target.isOurs,
-            !target.hasVersions
-        {
-            plan.steps = [.copy(wanted.id)]
+            if plan.steps.contains(where: \.isCopy) {
+                if deletes { plan.steps.append(.delete) }
+                return plan
+            }
         }
-        if plan.steps.contains(where: \.isCopy) {
-            if deletes { plan.steps.append(.delete) }
-            return plan
+        // A repeated write changes nothing at a target without versions, so it need not be asked first.
+        if !target.hasVersions, cause.comparison == nil, isNew != false {
+            if case .deleted = cause, deletes { return KeyPlan(steps: [.delete]) }
+            if case .created = cause, let wanted, wanted.content?.size ?? 0 <= Self.unaskedByteCountMax, !target.isOurs {
+                plan.steps = [.copy(wanted.id)]
+                return plan
+            }
         }
-        guard wanted != nil || deletes, let copy = try await copyHead() else {
+        guard wanted != nil || deletes else { return plan }
+        let needsSecondAnswer = cause.comparison?.isListed ?? (target.hasVersions || isNew != true)
+        guard let copy = needsSecondAnswer ? try await confirmed({ try await copyHead() }) : try await copyHead() else {
             if let wanted { plan.steps.append(.copy(wanted.id)) }
             return plan
         }
         plan.newest = copy.etag
+        // Its time has whole seconds.
+        let mayBeNewer = isNew == false && copy.modifiedMilliseconds + 1000 > current?.writtenMilliseconds ?? 0
         guard let wanted else {
-            (plan.steps, plan.difference) = (plan.steps + [.delete], .deleted)
+            if !mayBeNewer { (plan.steps, plan.difference) = (plan.steps + [.delete], .deleted) }
             return plan
         }
-        if let (step, difference) = try await update(of: copy, from: wanted, for: cause) {
+        guard let (step, difference) = try await update(of: copy, from: wanted, for: cause) else { return plan }
+        if difference == .content, mayBeNewer {
+            plan.isHeld = true
+            if !copiesVersions { plan.obstacle = "the target has a newer object, which is kept: fetch it, or delete it there" }
+        } else {
             (plan.steps, plan.difference) = (plan.steps + [step], difference)
         }
         return plan
+    }
+
+    /// One answer that something is absent is not enough.
+    private func confirmed(_ ask: () async throws -> SourceHead?) async throws -> SourceHead? {
+        if let head = try await ask() { return head }
+        return try await ask()
     }
 
     /// - Returns: the versions that can be copied, and why something cannot.
@@ -105,10 +119,20 @@ extension MirroredKey {
         let copies = listed.filter { !$0.isDeleteMarker }
         let (ours, theirs) = (versions.compactMap(\.content), copies.map { VersionContent(etag: $0.etag, size: $0.size) })
         var missing = history[...]
+        // After so many copies whose originals are gone, the older versions are there too.
+        let isCut = listed.count == Self.copyCountMax
+        if isCut { missing = history.drop { $0.id != versions.last?.id } }
+        // Only then can a copy have another ETag than its original.
+        var mayDiffer = true
         for place in copies.indices.reversed() {
-            var match = VersionMatch(ours: ours, theirs: theirs[...place], isCut: listed.count == Self.copyCountMax)
-            if match == nil, let last = try await origin(of: copies[place], among: versions, for: cause) {
-                match = VersionMatch(last: last, count: 1)
+            var match = VersionMatch(ours: ours, theirs: theirs[...place], isCut: isCut)
+            if match == nil, mayDiffer, versions.contains(where: { $0.content?.size == copies[place].size }),
+                let head = try await confirmed({ try await copyHead(version: copies[place].id) })
+            {
+                match = try await origin(of: copies[place], head, among: versions, for: cause).map {
+                    VersionMatch(last: $0, count: 1)
+                }
+                mayDiffer = versions.contains { !$0.isComparable(with: head) }
             }
             guard let match else { continue }
             missing = history.drop { $0.id != versions[match.last].id }.dropFirst()
@@ -119,12 +143,28 @@ extension MirroredKey {
             }
             break
         }
+        var hasObject = plan.newest != nil
         for version in missing {
-            if version.content != nil {
+            if let content = version.content {
+                // A migration has brought it from there.
+                if copies.contains(where: { $0.modifiedMilliseconds == version.modifiedMilliseconds && $0.etag == content.etag }
+                ),
+                    version.modifiedMilliseconds + 1000 < version.revision / 1000
+                {
+                    continue
+                }
                 plan.steps.append(.copy(version.id))
-            } else if mirror.settings.copiesDeletions {
+                (plan.revision, hasObject) = (min(plan.revision, version.revision), true)
+            } else if mirror.settings.copiesDeletions, hasObject {
                 plan.steps.append(.delete)
+                hasObject = false
             }
+        }
+        // An overloaded MinIO answers a listing with nothing, which would have the whole history copied again.
+        if plan.steps.count(where: \.isCopy) > 1,
+            try await target.client.history(of: key, in: target.bucket, countMax: Self.copyCountMax) != listed
+        {
+            throw MigrationError("two listings of a key's versions differ", kind: .unreachable)
         }
         // Markers at the end are the caller's.
         while case .delete? = plan.steps.last { plan.steps.removeLast() }
@@ -132,9 +172,10 @@ extension MirroredKey {
     }
 
     /// The newest of our versions that has the bytes of the copy, although its ETag is another one.
-    private func origin(of copy: SourceVersion, among versions: [OwnVersion], for cause: KeyCause) async throws -> Int? {
+    private func origin(of copy: SourceVersion, _ head: SourceHead, among versions: [OwnVersion], for cause: KeyCause)
+        async throws -> Int?
+    {
         let candidates = versions.indices.filter { versions[$0].content?.size == copy.size }.suffix(Self.copyCountMax)
-        guard !candidates.isEmpty, let head = try await copyHead(version: copy.id) else { return nil }
         var md5: EntityTag?
         for index in candidates.reversed()
         where try await hasBytes(of: versions[index], head, version: copy.id, md5: &md5, for: cause) {
@@ -149,13 +190,15 @@ extension MirroredKey {
     ) async throws -> Bool {
         guard let content = version.content, content.size == copy.size else { return false }
         if content.etag == copy.etag { return true }
-        if !version.hasOpaqueETag, copy.digest == .certain, content.etag.partCount == copy.etag.partCount { return false }
+        if version.isComparable(with: copy) { return false }
         // It was compared when it was new. Reading all such objects again in each pass would cost too much.
-        if case .comparison(isSettled: true) = cause, copy.modifiedMilliseconds + 2000 >= version.modifiedMilliseconds {
+        if cause.comparison?.isSettled == true, copy.modifiedMilliseconds + 2000 >= version.modifiedMilliseconds {
             return true
         }
         // A new object is sent sooner than the old one is fetched.
-        if case .created = cause, !copiesVersions { return false }
+        if case .created(let milliseconds) = cause, version.writtenMilliseconds >= milliseconds, !target.hasVersions {
+            return false
+        }
         if md5 == nil { md5 = try await SourceObject(target.client, bucket: target.bucket, key: key, version: id).md5() }
         return try await original(version.id)?.md5() == md5
     }
@@ -173,6 +216,13 @@ extension MirroredKey {
         guard target.hasTags else { return nil }
         let tags = try await target.client.tags(of: key, version: nil, in: target.bucket)
         return try Set(tags) == Set(object.attributes().tags) ? nil : (.tag(version.id, copy: nil), .tags)
+    }
+}
+
+extension OwnVersion {
+    /// Whether another ETag means other bytes. That of a multipart object also depends on where its parts end.
+    fileprivate func isComparable(with copy: SourceHead) -> Bool {
+        !hasOpaqueETag && copy.digest == .certain && content?.etag.partCount == 0 && copy.etag.partCount == 0
     }
 }
 

@@ -6,13 +6,12 @@ import Synchronization
 
 extension MirroredKey {
     /// - Parameter mayGoOn: false ends it with an error.
-    /// - Returns: why something of the key is not copied.
+    /// - Returns: why a step was left out.
     func perform(_ plan: KeyPlan, progress: @escaping @Sendable () -> Void, mayGoOn: @escaping @Sendable () -> Bool)
-        async throws
-        -> String?
+        async throws -> String?
     {
         let endpoint = EndpointTarget(target, key: key, newest: plan.newest)
-        var (obstacle, hasObject) = (plan.obstacle, plan.newest != nil)
+        var refusal: String?
         for step in plan.steps {
             guard mayGoOn() else { throw EngineError(.unavailable, "this node is no longer the leader") }
             do {
@@ -20,29 +19,31 @@ extension MirroredKey {
                 case .copy(let id):
                     guard let object = try await original(id, mayGoOn: mayGoOn) else { continue }
                     guard object.headers.allSatisfy(Self.isHeader) else {
-                        obstacle = "its metadata has characters that an HTTP header cannot have"
+                        refusal = "its metadata has characters that an HTTP header cannot have"
                         continue
                     }
-                    let lacksTags = try await copy(object, to: endpoint, progress: progress)
+                    let lacksTags = try await insisting { try await copy(object, to: endpoint, progress: progress) }
                     mirror.state.withLock { $0.count(copied: 1, bytes: object.size) }
-                    hasObject = true
                     if lacksTags { try await setTags(of: object, version: nil) }
                 case .delete:
-                    guard hasObject else { continue }
-                    try await endpoint.putDeleteMarker()
+                    try await insisting { try await endpoint.putDeleteMarker() }
                     mirror.state.withLock { $0.count(deleted: 1) }
-                    hasObject = false
                 case .tag(let id, let copy):
                     guard let object = try await original(id) else { continue }
                     try await setTags(of: object, version: copy)
                 }
             } catch let error as MigrationError where error.isAboutObject {
-                obstacle = "the target refuses \(error.code == "InvalidTag" ? "its tags" : "it"): \(error)"
+                refusal = "the target refuses \(error.code == "InvalidTag" ? "its tags" : "it"): \(error)"
             } catch let error as EngineError where error.code == .corruption {
-                obstacle = "it cannot be read here: \(error)"
+                refusal = "it cannot be read here: \(error)"
             }
         }
-        return obstacle
+        return refusal
+    }
+
+    /// A version that is left out cannot be put in its place later, so one refusal is not enough.
+    private func insisting<Value>(_ write: () async throws -> Value) async throws -> Value {
+        do { return try await write() } catch let error as MigrationError where error.isAboutObject { return try await write() }
     }
 
     /// - Returns: whether its tags are still to be set.
@@ -78,6 +79,7 @@ extension MirroredKey {
     }
 
     private func setTags(of object: SourceObject, version: String?) async throws {
-        try await target.client.setTags(object.attributes().tags, of: key, version: version, in: target.bucket)
+        let tags = try object.attributes().tags
+        try await insisting { try await target.client.setTags(tags, of: key, version: version, in: target.bucket) }
     }
 }

@@ -24,8 +24,12 @@ struct MirroredKey {
 
     /// Our versions as far as they can matter, oldest first.
     func history() async throws(EngineError) -> [OwnVersion] {
-        try await OwnListing.history(
-            of: key, in: mirror.settings.bucket, countMax: copiesVersions ? OwnListing.versionCountMax + 1 : 1, engine)
+        let countMax = copiesVersions ? OwnListing.versionCountMax + 1 : 1
+        do { return try await OwnListing.history(of: key, in: mirror.settings.bucket, countMax: countMax, engine) } catch {
+            // The deletions that have emptied it may still be on their way.
+            if error.code == .noSuchBucket { return [] }
+            throw error
+        }
     }
 
     /// Why the version cannot be copied, as far as that is known without trying.
@@ -59,11 +63,17 @@ struct MirroredKey {
 
     /// Nil: the target has no such object.
     func copyHead(version: String? = nil) async throws -> SourceHead? {
-        let request = S3Client.Request(method: .HEAD, bucket: target.bucket, key: key, query: ["versionId": version])
+        var request = S3Client.Request(method: .HEAD, bucket: target.bucket, key: key, query: ["versionId": version])
         do { return try SourceHead(try await target.client.send(request).headers) } catch let error as MigrationError
             where error.status == 404 || error.status == 400
         {
-            // If the target refuses the key, only the answer to a write says why.
+            if error.status == 404 { return nil }
+        }
+        // Only the answer to a GET says whether the target refuses the key, or something else.
+        request.method = .GET
+        do { return try SourceHead(try await target.client.open(request).headers) } catch let error as MigrationError
+            where error.status == 404 || error.isAboutObject
+        {
             return nil
         }
     }

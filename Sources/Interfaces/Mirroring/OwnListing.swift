@@ -7,6 +7,8 @@ struct OwnVersion: Sendable {
     /// Nil: a delete marker.
     let content: VersionContent?
     let modifiedMilliseconds: UInt64
+    /// The same, unless a rename has kept its date.
+    let writtenMilliseconds: UInt64
     let revision: UInt64
     let isEncrypted: Bool
     let hasTags: Bool
@@ -17,6 +19,7 @@ struct OwnVersion: Sendable {
 
     init(_ entry: VersionEntry, _ info: ObjectInfo?) {
         (id, modifiedMilliseconds, revision) = (entry.versionID, entry.object.lastModifiedMilliseconds, entry.revision)
+        writtenMilliseconds = info?.ageStartMilliseconds ?? modifiedMilliseconds
         content = entry.isDeleteMarker ? nil : VersionContent(etag: entry.object.etag, size: entry.object.size)
         let kind = info?.protection?.encryption?.kind
         (isEncrypted, hasTags) = (kind != nil, info?.attributes.tags.isEmpty == false)

@@ -33,8 +33,9 @@ extension S3Client {
         return (id, answer.child("Key")?.text)
     }
 
+    /// It cannot be cancelled, so it does not wait long.
     func abortUpload(_ id: String, of key: ObjectKey, in bucket: String) async {
-        _ = try? await send(.init(method: .DELETE, bucket: bucket, key: key, query: ["uploadId": id]))
+        _ = try? await send(.init(method: .DELETE, bucket: bucket, key: key, query: ["uploadId": id], seconds: 5))
     }
 
     /// Begins an upload and aborts it after `body`, which leaves nothing behind at any server.
