@@ -346,6 +346,26 @@ def test_encrypted_objects_need_tls_and_are_encrypted_again(own_cluster, make_co
     assert not secure.s3.list_multipart_uploads(Bucket=secure.name).get("Uploads")
 
 
+def test_versions_with_opaque_etags_arrive_once(own_cluster, make_copy, tmp_path):
+    authority = Certificate(tmp_path, "authority")
+    certificate = authority.issue()
+    copy = make_copy(tls=(certificate.file, certificate.key_file))
+    enable_versions(copy.s3, copy.name)
+    cluster, s3 = start(own_cluster, encryption_section(tmp_path / "keyring") + copy.section(ca_file=str(authority.file)))
+    enable_versions(s3, "files")
+    named = {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": "first"}
+    copy.wait_for(put(s3, {"rewound": b"good"}, **named) | put(s3, {"sealed": b"same"}))
+    with copy.proxy.fault("down"):
+        for body in (b"edit", b"good"):
+            put(s3, {"rewound": body}, **named)
+        put(s3, {"sealed": b"same"}, **named)
+    wanted = [([b"good", b"edit", b"good"], False), ([b"same", b"same"], False)]
+    wait_until(lambda: [history(copy.s3, copy.name, key) for key in ("rewound", "sealed")] == wanted, 30, "all versions")
+    restart(cluster, cluster.extra)
+    settle(cluster)
+    assert [history(copy.s3, copy.name, key) for key in ("rewound", "sealed")] == wanted
+
+
 def test_a_mirror_refuses_its_own_bucket_under_any_address(own_cluster):
     cluster = own_cluster(1)
     node = cluster.nodes[0]

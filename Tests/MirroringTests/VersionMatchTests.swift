@@ -10,7 +10,7 @@ struct VersionMatchTests {
     }
 
     private func missing(ours: String, theirs: String, isCut: Bool = false) -> String? {
-        VersionMatch(ours: contents(ours), theirs: contents(theirs)[...], isCut: isCut).map {
+        VersionMatch.ranked(ours: contents(ours), theirs: contents(theirs)[...], isCut: isCut).first.map {
             String(ours.dropFirst($0.last + 1))
         }
     }

@@ -9,6 +9,8 @@ import Synchronization
 /// The comparison of listings that copies what the change feed has not brought.
 extension Mirror {
     private static let retryPause = Duration.seconds(2)
+    /// A late write can still spoil the copy of a version that is so close to the mark. Revisions count microseconds.
+    private static let recentMicroseconds: UInt64 = 600_000_000
     private static let markPause = Duration.seconds(60)
 
     var passWorker: Worker {
@@ -48,6 +50,7 @@ extension Mirror {
     private func run(_ pass: MirrorState.Pass, _ kept: inout MirrorMark?, _ context: WorkerContext) async throws {
         let mark = try await MirrorMark(of: settings, engine)
         let settled = [mark.saved, mark.name == kept?.name ? pass.mark : nil].compactMap { $0 }.max()
+            .map { $0 - min($0, Self.recentMicroseconds) }
         kept = mark
         if settled == nil { state.withLock { $0.passIsBehind(now: now) } }
         var pairs = try await KeyPairs(self)

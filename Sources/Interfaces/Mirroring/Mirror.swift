@@ -99,7 +99,7 @@ package final class Mirror: Sendable {
     private func write(_ key: ObjectKey, for cause: KeyCause, progress: @escaping @Sendable () -> Void) async throws -> KeyPlan
     {
         let sides = try await sides(of: key)
-        let start = ContinuousClock.now
+        let start = (time: ContinuousClock.now, stateID: engine.stateID)
         let plan = try await sides.plan(for: cause)
         do {
             let refusal = try await sides.perform(plan, progress: progress) { [engine] in engine.isInCharge }
@@ -118,19 +118,22 @@ package final class Mirror: Sendable {
     }
 
     /// A write of a former leader may have arrived after its successor's write of a later change, which it has to put back.
-    private func repairIfReplaced(_ sides: MirroredKey, since start: ContinuousClock.Instant) async {
-        guard start.duration(to: .now) > Self.trustedPauseMax || !engine.isInCharge else { return }
+    private func repairIfReplaced(_ sides: MirroredKey, since start: (time: ContinuousClock.Instant, stateID: UInt64)) async {
+        guard start.time.duration(to: .now) > Self.trustedPauseMax || !engine.isInCharge else { return }
+        var hasWritten = false
         // Its own write can be late in the same way, so it looks again.
         for _ in 0..<5 where !Task.isCancelled {
             guard (try? await engine.awaitRead(.linearizable)) != nil else { continue }
             if engine.isInCharge { return }
             // The successor may still be on its way to the key, and then needs no help.
             try? await Task.sleep(for: .seconds(2))
-            guard (try? await engine.awaitRead(.linearizable)) != nil,
-                let plan = try? await sides.plan(for: .repair)
-            else { continue }
+            guard (try? await engine.awaitRead(.linearizable)) != nil else { continue }
+            // Without a restore in between, a key that was there and is gone was deleted.
+            let mayDelete = settings.copiesDeletions && engine.stateID == start.stateID && !hasWritten
+            guard let plan = try? await sides.plan(for: mayDelete ? .deleted : .repair) else { continue }
             if plan.steps.isEmpty || engine.isInCharge { return }
             _ = try? await sides.perform(plan, progress: {}, mayGoOn: { true })
+            hasWritten = true
         }
     }
 }

@@ -30,6 +30,10 @@ extension MirroredKey {
     /// Of the target's versions, the newest so many are looked at.
     private static let copyCountMax = 100
 
+    private static let hiding = "MinIO hides its copy from listings, because a folder above it is an object too"
+
+    private var mayBeHidden: Bool { target.isMinIO && key.bytes.dropLast().contains(UInt8(ascii: "/")) }
+
     /// Decides by the present state of both sides, so it can be repeated at any time.
     func plan(for cause: KeyCause) async throws -> KeyPlan {
         var (plan, history) = (KeyPlan(), try await history())
@@ -68,6 +72,9 @@ extension MirroredKey {
             return plan
         }
         plan.newest = copy.etag
+        if cause.comparison?.isListed == false, mayBeHidden, try await !target.client.lists(key, in: target.bucket) {
+            plan.obstacle = Self.hiding
+        }
         // Its time has whole seconds.
         let mayBeNewer = isNew == false && copy.modifiedMilliseconds + 1000 > current?.writtenMilliseconds ?? 0
         guard let wanted else {
@@ -113,8 +120,10 @@ extension MirroredKey {
         let versions = history.filter { $0.content != nil }
         if versions.isEmpty { return }
         let listed = try await target.client.history(of: key, in: target.bucket, countMax: Self.copyCountMax)
-        // MinIO does not list `a/b` if `a` is an object too.
-        if listed.isEmpty, target.isMinIO, key.bytes.contains(UInt8(ascii: "/")), try await copyHead() != nil { return }
+        if listed.isEmpty, mayBeHidden, try await copyHead() != nil, try await !target.client.lists(key, in: target.bucket) {
+            plan.obstacle = Self.hiding
+            return
+        }
         plan.newest = listed.last?.liveETag
         let copies = listed.filter { !$0.isDeleteMarker }
         let (ours, theirs) = (versions.compactMap(\.content), copies.map { VersionContent(etag: $0.etag, size: $0.size) })
@@ -125,12 +134,20 @@ extension MirroredKey {
         // Only then can a copy have another ETag than its original.
         var mayDiffer = true
         for place in copies.indices.reversed() {
-            var match = VersionMatch(ours: ours, theirs: theirs[...place], isCut: isCut)
-            if match == nil, mayDiffer, versions.contains(where: { $0.content?.size == copies[place].size }),
+            // An older version with the same bytes may have the ETag that an opaque one has at the target.
+            let isOpaque = versions.contains { $0.hasOpaqueETag && $0.content?.size == copies[place].size }
+            var match = isOpaque ? nil : VersionMatch.ranked(ours: ours, theirs: theirs[...place], isCut: isCut).first
+            if match == nil, mayDiffer, ours.contains(where: { $0.size == copies[place].size }),
                 let head = try await confirmed({ try await copyHead(version: copies[place].id) })
             {
-                match = try await origin(of: copies[place], head, among: versions, for: cause).map {
-                    VersionMatch(last: $0, count: 1)
+                let bySize = VersionMatch.ranked(
+                    ours: ours.map(\.size), theirs: theirs[...place].map(\.size)[...], isCut: isCut)
+                var md5: EntityTag?
+                for candidate in bySize.prefix(Self.copyCountMax) where match == nil {
+                    if try await hasBytes(of: versions[candidate.last], head, version: copies[place].id, md5: &md5, for: cause)
+                    {
+                        match = VersionMatch(last: candidate.last, count: 1)
+                    }
                 }
                 mayDiffer = versions.contains { !$0.isComparable(with: head) }
             }
@@ -169,19 +186,6 @@ extension MirroredKey {
         // Markers at the end are the caller's.
         while case .delete? = plan.steps.last { plan.steps.removeLast() }
         if !copies.isEmpty { plan.difference = .versions }
-    }
-
-    /// The newest of our versions that has the bytes of the copy, although its ETag is another one.
-    private func origin(of copy: SourceVersion, _ head: SourceHead, among versions: [OwnVersion], for cause: KeyCause)
-        async throws -> Int?
-    {
-        let candidates = versions.indices.filter { versions[$0].content?.size == copy.size }.suffix(Self.copyCountMax)
-        var md5: EntityTag?
-        for index in candidates.reversed()
-        where try await hasBytes(of: versions[index], head, version: copy.id, md5: &md5, for: cause) {
-            return index
-        }
-        return nil
     }
 
     /// - Parameter md5: of the copy, once it has been read.

@@ -16,18 +16,17 @@ package struct VersionMatch: Equatable, Sendable {
     /// So many versions up to it are the same on both sides.
     package let count: Int
 
-    package init(last: Int, count: Int) { (self.last, self.count) = (last, count) }
-
-    /// Both histories are oldest first and without delete markers. Nil: we have no version like their last one.
+    /// The places where our history has a version like their last one, the likeliest first.
+    /// Both histories are oldest first and without delete markers.
     /// - Parameter isCut: the target has older versions than these.
-    package init?(ours: [VersionContent], theirs: ArraySlice<VersionContent>, isCut: Bool) {
-        var best: VersionMatch?
-        for last in ours.indices {
-            let count = zip(ours[...last].reversed(), theirs.reversed()).prefix { $0 == $1 }.count
-            // In doubt, the earlier place copies more. But a long history that repeats itself would then grow with every change.
-            if count > best?.count ?? 0 || isCut && count == theirs.count { best = VersionMatch(last: last, count: count) }
+    package static func ranked<Mark: Equatable>(ours: [Mark], theirs: ArraySlice<Mark>, isCut: Bool) -> [VersionMatch] {
+        let all = ours.indices.map { last in
+            VersionMatch(last: last, count: zip(ours[...last].reversed(), theirs.reversed()).prefix { $0 == $1 }.count)
         }
-        guard let best, best.count > 0 else { return nil }
-        self = best
+        return all.filter { $0.count > 0 }.sorted { one, other in
+            if one.count != other.count { return one.count > other.count }
+            // In doubt, the earlier place copies more. But a long history that repeats itself would then grow with every change.
+            return isCut && one.count == theirs.count ? one.last > other.last : one.last < other.last
+        }
     }
 }

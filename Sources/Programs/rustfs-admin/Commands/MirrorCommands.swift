@@ -42,6 +42,7 @@ struct MirrorCommands: ParsableCommand {
                 let verdict =
                     different == 0 ? "The target has everything." : "THE COPY DIFFERS in \(Amount.count(different, "key"))."
                 var lines = ["Compared \(Amount.count(compared, "key")). \(verdict)"]
+                if compared == 0 { lines = ["This cluster has no key in the mirror's bucket and prefix."] }
                 if extra > 0 { lines.append("Objects that only the target has: \(extra). The mirror leaves them alone.") }
                 if changing > 0 { lines.append("Keys that were being written, and are left out: \(changing).") }
                 if !settled {
@@ -110,7 +111,8 @@ extension MirrorDocument {
     /// - Parameter skippedCountMax: how many skipped keys are named.
     func lines(skippedCountMax: Int) -> [String] {
         func ago(_ age: UInt64) -> String { "\(Amount.duration(milliseconds: age)) ago" }
-        let behind = lagMs == 0 ? "up to date" : "\(Amount.duration(milliseconds: lagMs ?? 0)) behind"
+        let caughtUp = skippedCount == 0 ? "up to date" : "up to date except for the skipped keys"
+        let behind = lagMs == 0 ? caughtUp : "\(Amount.duration(milliseconds: lagMs ?? 0)) behind"
         let condition =
             switch state {
             case .following, .comparing: "\(state.rawValue), \(behind)"
