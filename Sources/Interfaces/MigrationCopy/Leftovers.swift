@@ -135,10 +135,14 @@ struct Leftovers {
         }
         if let ours = unrecorded.last {
             let version = isVersioned ? " (version \(ours.id ?? "null"))" : ""
-            let doubt = isOurs ? "is not on record as an unchanged copy" : "is kept, like everything in another maker's store"
-            reason = "the object here\(version) \(doubt): delete it yourself, or see --keep-extra"
+            let doubt =
+                isOurs
+                ? "is not on record as an unchanged copy, and may have been extracted or changed here"
+                : "is kept, like everything in another maker's store"
+            reason = "the object here\(version) \(doubt): check whether you need it, and if so, see --keep-extra"
         }
-        if let reason { run.log.fail(name, "\(history.isEmpty ? "it" : "a version") is gone from the source, and \(reason)") }
+        let state = unrecorded.isEmpty ? "is gone from the source" : "is not at the source"
+        if let reason { run.log.fail(name, "\(history.isEmpty ? "it" : "a version") \(state), and \(reason)") }
         return removes ? removed : nil
     }
 
@@ -174,7 +178,7 @@ struct Leftovers {
 
 extension SourceVersion {
     /// For one of ours. A revision is the time of the write in microseconds, and a copy has the earlier time of its original.
-    /// So has an object that was renamed or tagged later, which only makes a run report too much.
+    /// So has an object that was extracted, renamed or tagged later, which only makes a run report too much.
     fileprivate func mayBeCopy(revision: UInt64?) -> Bool {
         guard let revision else { return true }
         return max(revision / 1000, modifiedMilliseconds) - min(revision / 1000, modifiedMilliseconds) > 10
@@ -192,7 +196,9 @@ extension BucketCopy {
     func reportExtraBuckets(_ buckets: [String], _ journals: JournalBuckets) async {
         for bucket in buckets where !Self.isInternal(bucket) {
             await log.attempt(bucket) {
-                guard !options.keepsExtra, maker == .ours, try await mayBeCopy(bucket, journals) else {
+                // Only a record is evidence. Objects that were extracted from a backup have old times too.
+                guard !options.keepsExtra, maker == .ours, try await journals.hasKeys(below: "\(bucket)/\(journals.source)/")
+                else {
                     return log.remark(bucket, "the source does not list this bucket, which is kept")
                 }
                 do { try await source.send(.init(method: .HEAD, bucket: bucket)) } catch let error as MigrationError {
@@ -200,22 +206,10 @@ extension BucketCopy {
                     if error.status == 403 { return }
                     guard error.status == 404 else { throw error }
                     throw MigrationError(
-                        "the source has no such bucket, and it seems that an earlier run copied it: delete it here, or see --keep-extra"
+                        "the source has no such bucket, and an earlier run copied it: delete it here if you no longer need it, or see --keep-extra"
                     )
                 }
             }
         }
-    }
-
-    private func mayBeCopy(_ bucket: String, _ journals: JournalBuckets) async throws -> Bool {
-        if try await journals.hasKeys(below: "\(bucket)/") {
-            return try await journals.hasKeys(below: "\(bucket)/\(journals.source)/")
-        }
-        // Earlier releases kept no journal.
-        var listing = SourceListing(target, bucket: bucket, withVersions: true, query: ["max-keys": "10"])
-        do {
-            guard let first = try await listing.nextPage()?.versions.first(where: { !$0.isDeleteMarker }) else { return false }
-            return first.mayBeCopy(revision: try await revision(of: first, in: bucket))
-        } catch let error as MigrationError where !error.isTransient { return false }
     }
 }
