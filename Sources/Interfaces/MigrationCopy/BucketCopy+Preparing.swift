@@ -69,9 +69,7 @@ extension BucketCopy {
     /// - Returns: false if it was there.
     private func create(_ bucket: String, withLock: Bool) async throws -> Bool {
         // The list of buckets lacks those of other accounts, and not every store says that a bucket exists already.
-        if options.isDryRun || maker != .ours, (try? await target.send(.init(method: .HEAD, bucket: bucket))) != nil {
-            return false
-        }
+        if options.isDryRun || maker != .ours, try await answers(for: bucket) { return false }
         var request = S3Client.Request(method: .PUT, bucket: bucket)
         if withLock, !options.omitted.contains(.locks) { request.headers["x-amz-bucket-object-lock-enabled"] = "true" }
         while true {
@@ -96,6 +94,20 @@ extension BucketCopy {
         if options.isDryRun { uncreated.withLock { _ = $0.insert(bucket) } }
         log.countInBucket { $0.isNew = true }
         return true
+    }
+
+    /// Whether the destination has the bucket. Fails if the region is wrong, which MinIO overlooks when it lists buckets.
+    private func answers(for bucket: String) async throws -> Bool {
+        do {
+            try await target.send(.init(method: .HEAD, bucket: bucket))
+            return true
+        } catch let error as MigrationError where error.status == 400 {
+            // Only the answer to a GET says why.
+            do { _ = try await target.versioning(of: bucket) } catch let error as MigrationError {
+                if MigrationError.wrongRegionCodes.contains(error.code) { throw error }
+            }
+        } catch is MigrationError {}
+        return false
     }
 
     private func enableVersioning(of bucket: PreparedBucket) async throws {

@@ -27,6 +27,7 @@ package final class BucketCopy: Sendable {
         package var policyDialect: PolicyDialect?
         /// Tells this source's copies from those of another one.
         package var sourceName = ""
+        package var endpoints = (source: MigrationEndpoint(from: ""), target: MigrationEndpoint(to: ""))
         /// Of the destination.
         package var region = ""
         /// The total costs a listing of the source, which a run saves if it ends before anybody sees its progress.
@@ -69,11 +70,11 @@ package final class BucketCopy: Sendable {
         buckets names: [String], from source: S3Client, to target: S3Client, of maker: StoreMaker, options: Options,
         log: MigrationLog
     ) async throws {
-        let existing = try await target.buckets().keys.sorted()
+        let existing = try await options.endpoints.target.asking { try await target.buckets() }.keys.sorted()
         let dates: [String: String]
         if names.isEmpty {
             // Twice, so that one short answer leaves no bucket behind.
-            dates = try await source.buckets().merging(source.buckets()) { $1 }
+            dates = try await options.endpoints.source.asking { try await source.buckets().merging(source.buckets()) { $1 } }
         } else {
             // The key need not be allowed to list buckets.
             dates = (try? await source.buckets()) ?? [:]

@@ -150,6 +150,13 @@ struct KeyCopy {
         let sentMD5 = destination.needsMD5(object)
         // Permissions may differ from key to key.
         do { return try await object.copy(to: target, progress: progress) } catch let error as MigrationError {
+            if !destination.isOurs, ["kms:KeyNotFound", "KMS.NotFoundException"].contains(error.code),
+                let keyID = destination.encryption(for: object)?.keyID, !keyID.isEmpty
+            {
+                throw MigrationError(
+                    "the destination has no encryption key '\(keyID)' (\(error.code)): create it there, or see --without encryption"
+                )
+            }
             if !destination.isOurs, destination.encryption(for: object) != nil, [400, 501].contains(error.status),
                 !error.isTransient
             {

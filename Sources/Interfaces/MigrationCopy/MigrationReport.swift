@@ -57,10 +57,14 @@ package final class MigrationLog: Sendable {
 
     private let state = Mutex(MigrationReport())
     private let position = Mutex(MigrationProgress())
+    private let explain: @Sendable (String) -> String
     private let tell: @Sendable (String) -> Void
 
-    package init(isDryRun: Bool, tell: @escaping @Sendable (String) -> Void) {
-        self.tell = tell
+    /// - Parameter explain: may add a remedy to the reason for a failure.
+    package init(
+        isDryRun: Bool, explain: @escaping @Sendable (String) -> String = { $0 }, tell: @escaping @Sendable (String) -> Void
+    ) {
+        (self.explain, self.tell) = (explain, tell)
         count { $0.isDryRun = isDryRun }
     }
 
@@ -88,7 +92,8 @@ package final class MigrationLog: Sendable {
         tell("Planned: \(what): \(change)")
     }
 
-    func fail(_ what: String, _ why: String) {
+    func fail(_ what: String, _ reason: String) {
+        let why = explain(reason)
         count {
             $0.failed += 1
             if $0.failures.count < Self.entryCountMax { $0.failures.append(.init(what: what, why: why)) }

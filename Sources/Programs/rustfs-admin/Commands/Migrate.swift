@@ -6,6 +6,7 @@ import Migration
 import MigrationCopy
 import S3Requests
 import SavedFiles
+import SnapshotLocations
 
 struct Migrate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -27,7 +28,9 @@ struct Migrate: AsyncParsableCommand {
     @Option(help: ArgumentHelp("S3 endpoint of the source.", valueName: "url"))
     var from: String?
 
-    @Option(help: ArgumentHelp("S3 endpoint of the destination.", valueName: "url"))
+    @Option(
+        help: ArgumentHelp(
+            "S3 endpoint of the destination. RUSTFS_PROXY names an HTTP proxy for another store.", valueName: "url"))
     var to = "http://127.0.0.1:9000"
 
     @Option(help: ArgumentHelp("Copy only this bucket. May be repeated. (default: all)", valueName: "name"))
@@ -127,6 +130,16 @@ struct Migrate: AsyncParsableCommand {
         } else if from == nil {
             throw ValidationError("Missing expected argument '--from <url>'")
         }
+        if let name = bucket.first(where: { $0.isEmpty || $0.contains("/") || $0.contains(",") }) {
+            throw ValidationError(
+                "--bucket takes the name of one bucket, which \(name.debugDescription) is not. "
+                    + "To copy a folder, add --prefix, as in --bucket photos --prefix tour/.")
+        }
+        if let from, let address = try? ServiceURL(s3Endpoint: from).address,
+            address == (try? ServiceURL(s3Endpoint: to).address)
+        {
+            throw ValidationError("--from and --to both name \(address). Give the destination with --to.")
+        }
         // An unset variable in a script must not widen the run to the whole bucket.
         guard (1...1024).contains(prefix?.utf8.count ?? 1) else { throw ValidationError("--prefix must have 1 to 1024 bytes.") }
         guard without.allSatisfy({ StoreFeature(rawValue: $0) != nil }) else {
@@ -140,7 +153,7 @@ struct Migrate: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let log = MigrationLog(isDryRun: dryRun) { line in
+        let log = MigrationLog(isDryRun: dryRun, explain: { explain($0) }) { line in
             Console.redraw("")
             Console.warn(Self.printable(line))
         }
@@ -148,7 +161,7 @@ struct Migrate: AsyncParsableCommand {
         let outcome = await Task { try await copy(log) }.result
         progress.cancel()
         await progress.value
-        if case .failure(let error) = outcome { throw Self.failure(error).show(as: output) }
+        if case .failure(let error) = outcome { throw failure(error).show(as: output) }
         let report = log.report
         switch output {
         case .json: Console.write(bytes: AdminJSON.encode(report))
@@ -167,7 +180,7 @@ struct Migrate: AsyncParsableCommand {
 
     private func copy(_ log: MigrationLog) async throws {
         guard let from else {
-            let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+            let target = try await destination(policy: destinationPolicy())
             // The key need not be allowed to list buckets.
             guard (try? await target.maker()) ?? .ours == .ours else { throw needsOurs("--end-read-through") }
             for name in bucket { try await BucketCopy.endReadThrough(of: name, at: target) }
@@ -180,12 +193,13 @@ struct Migrate: AsyncParsableCommand {
         if fromLegacyTls { policy.legacyTLSHosts = [.all] }
         let source = try await Self.client(
             "--from", from, keys: "RUSTFS_FROM", region: fromRegion, authority: fromCaCert, policy: policy)
-        let target = try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert)
+        let targetPolicy = try await destinationPolicy()
+        let target = try await destination(policy: targetPolicy)
         let unlistedKeys: UnlistedKeys?
         do { unlistedKeys = try unlisted.map { try UnlistedKeys(file: $0) } } catch {
             throw AdminFailure.unreadableFile("\(error)")
         }
-        let maker = try await target.maker()
+        let maker = try await endpoints.target.asking { try await target.maker() }
         if maker == .ours, !without.isEmpty {
             throw AdminFailure.usage(
                 "--without is for another maker's store, but \(to) is this service, which keeps everything.")
@@ -193,7 +207,8 @@ struct Migrate: AsyncParsableCommand {
         if maker != .ours, minioIam != nil || fromIam != nil { throw needsOurs("Copying users") }
         let signing: Identities.Signing = { [to, region, caCert] access, secret in
             try await S3Client(
-                ServiceURL(s3Endpoint: to), region: region, accessKey: access, secretKey: secret, authorityFile: caCert)
+                ServiceURL(s3Endpoint: to), hostedBucket: nil, region: region,
+                keys: ClientKeys(access: .text(access), secret: .text(secret)), authorityFile: caCert, policy: targetPolicy)
         }
         // First, because policies of buckets name them.
         if let minioIam {
@@ -210,7 +225,7 @@ struct Migrate: AsyncParsableCommand {
                 to: target, keepsExtra: keepExtra, isDryRun: dryRun, signing: signing, log: log)
         }
         var options = BucketCopy.Options()
-        options.unlisted = unlistedKeys
+        (options.unlisted, options.endpoints) = (unlistedKeys, endpoints)
         (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
         (options.overwrites, options.comparesBytes) = (overwrite, verify)
         (options.keepsExtra, options.sourceName) = (keepExtra, try ServiceURL(s3Endpoint: from).name)
@@ -224,6 +239,34 @@ struct Migrate: AsyncParsableCommand {
         try await BucketCopy.run(
             buckets: bucket.filter { seen.insert($0).inserted }, from: source, to: target, of: maker, options: options, log: log
         )
+    }
+
+    private func destination(policy: OutboundPolicy) async throws -> S3Client {
+        try await Self.client("--to", to, keys: "RUSTFS", region: region, authority: caCert, policy: policy)
+    }
+
+    /// RUSTFS_PROXY is meant for other stores, so a node of this service that answers without it is reached directly.
+    private func destinationPolicy() async throws -> OutboundPolicy {
+        guard let address = try? ServiceURL(s3Endpoint: to).address, !address.isLoopback else { return .current }
+        let policy: OutboundPolicy
+        do { policy = try S3Environment.current.outboundPolicy() } catch { throw AdminFailure(ofTransfer: error) }
+        guard policy.proxy(for: address) != nil else { return policy }
+        let direct = try await destination(policy: .current)
+        let asking = Task { try await direct.maker() }
+        let limit = Task {
+            try await Task.sleep(for: .seconds(5))
+            asking.cancel()
+        }
+        defer { limit.cancel() }
+        return (try? await asking.value) == .ours ? .current : policy
+    }
+
+    private var endpoints: (source: MigrationEndpoint, target: MigrationEndpoint) {
+        (MigrationEndpoint(from: from ?? ""), MigrationEndpoint(to: to))
+    }
+
+    private func explain(_ failure: String) -> String {
+        endpoints.target.explain(from == nil ? failure : endpoints.source.explain(failure))
     }
 
     private func needsOurs(_ what: String) -> AdminFailure {
@@ -261,12 +304,12 @@ struct Migrate: AsyncParsableCommand {
         return SavedFile.canBeReadAgain(file) && ClientKeys.isKey(text) ? .file(file) : .text(text)
     }
 
-    private static func failure(_ error: any Error) -> AdminFailure {
+    private func failure(_ error: any Error) -> AdminFailure {
         guard let error = error as? MigrationError, error.kind != .unusable else {
             return error as? AdminFailure ?? .badAnswer("\(error)")
         }
         let document = AdminErrorDocument(
-            code: error.isTransient ? "Unavailable" : "Refused", message: printable(error.description))
+            code: error.isTransient ? "Unavailable" : "Refused", message: Self.printable(explain(error.description)))
         return .answered(status: error.isTransient ? 503 : Int(error.status), document)
     }
 
