@@ -156,9 +156,9 @@ let package = Package(
         module(
             "Sources/Interfaces/Extraction",
             [
-                "AdminDocuments", "Authorization", "Backup", "BodyIdentity", "Checksum", "Encryption", "Engines", "FileAccess",
-                "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "SharedOperations", "TextFormats", "Crypto",
-                "NIOCore", "NIOPosix",
+                "AccessPolicy", "AdminDocuments", "Authorization", "Backup", "BodyIdentity", "Checksum", "Encryption",
+                "Engines", "FileAccess", "KeyManagement", "KeyValueStore", "MetadataState", "Migration", "SharedOperations",
+                "TextFormats", "Crypto", "NIOCore", "NIOPosix",
             ]),
         module(
             "Sources/Interfaces/GRPCAPI",

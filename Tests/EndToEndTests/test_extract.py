@@ -12,7 +12,7 @@ import pytest
 from releases import ARCHIVES, has_differentials
 from releases.contents import describe_bucket
 from support.admin import ADMIN_BINARY, rustfs_admin
-from support.clients import error_of, make_client
+from support.clients import error_of, make_client, raw
 from support.cluster import ENVIRONMENT, wait_until
 from support.outside import place, stores_section
 from support.server import Server, write_configuration
@@ -64,6 +64,23 @@ class Site:
     def objects(self, bucket):
         keys = [each["Key"] for each in self.s3.list_objects_v2(Bucket=bucket).get("Contents", [])]
         return {key: self.s3.get_object(Bucket=bucket, Key=key)["Body"].read() for key in keys}
+
+    def write_histories(self, bucket, histories):
+        """None stands for a deletion."""
+        self.s3.create_bucket(Bucket=bucket)
+        self.s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+        for key, bodies in histories.items():
+            for body in bodies:
+                if body is None:
+                    self.s3.delete_object(Bucket=bucket, Key=key)
+                else:
+                    self.s3.put_object(Bucket=bucket, Key=key, Body=body)
+
+    def remove_versions(self, bucket, latest):
+        listed = self.s3.list_object_versions(Bucket=bucket)
+        for each in listed.get("Versions", []) + listed.get("DeleteMarkers", []):
+            if each["IsLatest"] == latest:
+                self.s3.delete_object(Bucket=bucket, Key=each["Key"], VersionId=each["VersionId"])
 
     def delete(self, bucket):
         listed = self.s3.list_object_versions(Bucket=bucket)
@@ -203,6 +220,105 @@ def test_the_target_keeps_its_owner_its_encryption_and_its_rules(site):
     assert re.search(r"locked-too.* 7\b", rustfs_admin("quota", "list", environment=site.environment).out)
 
 
+def test_only_its_own_copies_count_as_an_interrupted_extraction(site):
+    site.write_histories("flags", {"flag": [b"off", b"on"], "report": [b"report", None]})
+    path, older = site.back_up(), {"flag": b"off", "report": b"report"}
+    site.fill("flags", older)
+    site.remove_versions("flags", latest=False)
+    assert site.extract(path, "flags", "--to-bucket", "flags", "--all-versions", "--yes")[0] == {"kept": 2}
+    assert site.objects("flags") == older
+
+    site.write_histories("ageing", {})
+    site.s3.put_bucket_lifecycle_configuration(Bucket="ageing", LifecycleConfiguration={"Rules": [
+        {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "none/"}, "Expiration": {"Days": 9}}]})
+    for bucket in "resumed", "ageing":
+        command = "extract", "--from", path, "--bucket", "flags", "--to-bucket", bucket, "--all-versions", "--yes"
+        assert "stays behind its delete marker" in site.run(*command).out
+        site.remove_versions(bucket, latest=True)
+        said = site.run(*command).out
+        if bucket == "ageing":
+            assert "--overwrite resumes" in said and site.objects(bucket) == older
+            site.run(*command, "--overwrite")
+        assert site.objects(bucket) == {"flag": b"on"}
+
+
+def test_a_failure_leaves_no_older_version_current(site):
+    site.write_histories("drafts", {"gone": [b"draft", damaged := os.urandom(LARGE), None], "live": [b"draft", newest := os.urandom(LARGE)]})
+    site.write_histories("tight", {key: [b"old" * 100, b"new" * 1000] for key in "abcd"})
+    path = site.back_up()
+    site.extract(path, "drafts", "--key", "live", "--to-bucket", "halfway", "--all-versions", "--yes")
+    site.remove_versions("halfway", latest=True)
+    content = bytearray(path.read_bytes())
+    for body in damaged, newest:
+        content[content.index(body[-100:])] ^= 1
+    path.write_bytes(content)
+    for _ in range(2):
+        assert "older version" not in site.extract(path, "drafts", "--to-bucket", "undeleted", "--all-versions", "--yes", code=1)[1]
+        assert site.objects("undeleted") == {}
+    assert "live: an older version is left" in site.extract(path, "drafts", "--to-bucket", "halfway", "--all-versions", "--yes", code=1)[1]
+
+    # There is room for the history of one key, and for the older versions of all.
+    site.remove_versions("tight", latest=False)
+    assert rustfs_admin("quota", "set", "--bucket", "tight", "--bytes", 4 * 3000 + 3400, environment=site.environment).code == 0
+    counts, said = site.extract(path, "tight", "--to-bucket", "tight", "--all-versions", "--overwrite", "--yes", code=1)
+    assert site.objects("tight") == dict.fromkeys("abcd", b"new" * 1000)
+    assert counts == {"replace": 1, "failed": 3} and "quota" in said
+
+
+def test_public_access_blocks_hold(site):
+    s3, name = make_client(site.server, "alice"), {"Bucket": "shown"}
+    s3.create_bucket(**name, ObjectOwnership="ObjectWriter", ACL="public-read")
+    s3.put_object(**name, Key="key", Body=b"secret", ACL="public-read")
+    s3.create_bucket(Bucket="by-policy")
+    s3.put_bucket_policy(Bucket="by-policy", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::by-policy/*"}]}))
+    command = "extract", "--from", (path := site.back_up()), "--bucket", "shown", "--to-bucket", "shown", "--yes"
+
+    def anonymous():
+        assert s3.get_object(**name, Key="key")["Body"].read() == b"secret"
+        return [raw(site.server, "GET", each, sign=False).status for each in ("/shown", "/shown/key")]
+
+    s3.delete_object(**name, Key="key")
+    assert "return with public ACLs" in site.run(*command).out and anonymous() == [200, 200]
+    s3.delete_object(**name, Key="key")
+    s3.put_public_access_block(**name, PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+    assert "lose their public grants" in site.run(*command).out and anonymous() == [200, 403]
+
+    s3.delete_object(**name, Key="key")
+    for bucket in "shown", "by-policy":
+        s3.delete_bucket(Bucket=bucket)
+    make_client(site.server, "alice", "s3control", proxies={"http": site.server.s3_url}).put_public_access_block(
+        AccountId=make_client(site.server, "alice", "sts").get_caller_identity()["Account"],
+        PublicAccessBlockConfiguration={"BlockPublicAcls": True, "BlockPublicPolicy": True})
+    site.run(*command)
+    assert anonymous() == [403, 403]
+    assert "BlockPublicPolicy" in site.extract(path, "by-policy", "--to-bucket", "by-policy", "--yes", code=1)[1]
+
+
+def test_a_version_never_takes_the_name_of_a_key(site, tmp_path):
+    site.fill("tilde", {"file": b"old", "folder": b"old"})
+    site.write_histories("tilde", {"file": [b"new"], "folder": [b"new"], "file~null": [b"key"], "folder~null/inner": [b"key"]})
+    counts, said = site.extract(site.back_up(), "tilde", "--to-dir", tmp_path, "--all-versions", "--yes", code=1)
+    assert counts == {"bring_back": 4, "failed": 2} and said.count("another key in the backup") == 2
+    assert files(tmp_path) == site.objects("tilde")
+
+
+def test_one_file_goes_to_a_new_relative_directory_and_mistakes_get_a_hint(site, tmp_path, monkeypatch):
+    saved = site.fill("hints", {"tour/map": b"map"})
+    site.fill("unfit", {"/absolute": b"12345"})
+    path = site.back_up()
+    for choice, hint in ("tour", "use --prefix"), ("tour/", "use --prefix"), ("/tour/map", "slash"), ("tour/*", "Wildcards"):
+        assert hint in site.extract(path, "hints", "--key", choice, "--to-dir", tmp_path, code=1)[1]
+    assert "Wildcards" in site.run("list", "--from", path, "--bucket", "hints", "--prefix", "*").err
+    assert re.search("cannot extract +5 B", site.run("extract", "--from", path, "--bucket", "unfit", "--to-dir", tmp_path, code=1).out)
+
+    monkeypatch.chdir(tmp_path)
+    # Taken for an absolute path by mistake, it would still be below the test's directory.
+    out = (tmp_path / "out").relative_to("/")
+    said = site.run("extract", "--from", path, "--bucket", "hints", "--to-dir", out, "--yes").out
+    assert files(tmp_path / out) == saved and "brought back" in said and said.count("WHAT") == 1
+
+
 def test_no_key_leaves_the_directory(site, tmp_path):
     good = {"both/inner": b"inner", "plain": os.urandom(LARGE), "edited": b"saved", "line\nbreak": b"break"}
     bad = ["../up", "/absolute", "a/../../up", "n" * 256, "both", "linked/through", "link"]
@@ -283,10 +399,24 @@ def test_another_node_takes_encrypted_objects_only_with_their_key(site, workspac
     with running(workspace / "other") as other:
         token = {"RUSTFS_ADMIN_TOKEN": "a-token-from-after-the-backup"}
         assert "--key-file" in other.extract(path, "secrets", "--to-dir", tmp_path / "out", "--yes", code=1, **token)[1]
+        (wrong := tmp_path / "wrong").write_text("a-token-of-some-other-cluster")
+        assert "nor any key given with --key-file" in other.extract(path, "secrets", "--to-dir", tmp_path / "out", "--key-file", wrong, code=1, **token)[1]
         other.extract(path, "secrets", "--to-dir", tmp_path / "out", "--yes", "--key-file", old, **token)
         other.extract(path, "secrets", "--to-bucket", "secrets", "--yes")
         assert files(tmp_path / "out") == other.objects("secrets") == saved
         assert other.s3.head_object(Bucket="secrets", Key="secret")["ServerSideEncryption"] == "AES256"
+
+
+def test_a_preview_notices_an_outside_store_that_the_node_lacks(site, workspace, outside):
+    with running(workspace / "placed", stores_section(outside)) as placed:
+        placed.s3.create_bucket(Bucket="placed")
+        assert rustfs_admin("bucket", "place", "--bucket", "placed", "--in", "far", environment=placed.environment).code == 0
+        placed.fill("placed", {"far": os.urandom(LARGE), "inline": b"inline"})
+        path, whole = placed.back_up(), placed.back_up("--self-contained")
+        assert placed.extract(path, "placed", "--to-bucket", "near")[0] == {"bring_back": 2}
+    counts, said = site.extract(path, "placed", "--to-bucket", "near", code=1)
+    assert counts == {"bring_back": 1, "failed": 1} and "outside store far" in said
+    assert site.extract(whole, "placed", "--to-bucket", "near")[0] == {"bring_back": 2}
 
 
 @pytest.mark.long
@@ -309,7 +439,7 @@ def test_a_cluster_reads_outside_bodies_and_keeps_what_is_written_meanwhile(own_
         """An extraction that waits for the second segment of its object."""
         command = [ADMIN_BINARY, "metadata", "snapshot", "extract", "--from", path, "--bucket", "far", "--key", "plain", "--yes", *target]
         with outside.proxy.fault("slow", "GET", "/00000001") as fault:
-            process = subprocess.Popen(command, env=ENVIRONMENT | site.environment, stdout=subprocess.PIPE, text=True)
+            process = subprocess.Popen(command, env=ENVIRONMENT | site.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             fault.wait()
             yield process
         process.wait(60)
@@ -332,6 +462,16 @@ def test_a_cluster_reads_outside_bodies_and_keeps_what_is_written_meanwhile(own_
     assert len(files(out)) == 1 and not (out / "plain").exists()
     site.extract(path, "far", "--key", "plain", "--to-dir", out, "--yes")
     assert files(out) == {"plain": saved["plain"]}
+
+    site.write_histories("far", {})
+    place(site.server, "far", "far")
+    site.write_histories("far", {"plain": [saved["plain"], b"newest"]})
+    path = site.back_up()
+    with halfway("--to-bucket", "history", "--all-versions") as process:
+        process.send_signal(signal.SIGINT)
+        assert process.wait(60) == 1 and "may have an older version" in process.stdout.read()
+    site.extract(path, "far", "--to-bucket", "history", "--all-versions", "--yes")
+    assert site.objects("history") == {"plain": b"newest"}
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -12,7 +12,8 @@ struct KeyPlanTests {
     private static func history(_ text: String) -> [PlannedVersion] {
         text.utf8.enumerated().map {
             PlannedVersion(
-                id: .version(CommitPosition(index: UInt64($0 + 1), offset: 0)), size: 1, fingerprint: fingerprint($1))
+                id: .version(CommitPosition(index: UInt64($0 + 1), offset: 0)), size: 1, fingerprint: fingerprint($1),
+                modifiedMilliseconds: UInt64($0 + 1))
         }
     }
 
@@ -47,7 +48,9 @@ struct KeyPlanTests {
         "A run that stops after any version is finished by the next", arguments: ["abc", "a-b-", "aaa", "aba-a"], ["", "x-"])
     func resuming(saved: String, before: String) {
         for count in 0...saved.count {
-            let plan = KeyPlan(Self.history(saved), over: Self.target(before + saved.prefix(count)), overwrites: false)
+            var target = Self.target(before + saved.prefix(count))
+            target.newestMilliseconds = UInt64(count)
+            let plan = KeyPlan(Self.history(saved), over: target, overwrites: false)
             #expect(saved.prefix(count) + Self.text(plan.versions) == saved, "after \(count)")
         }
     }
@@ -55,10 +58,20 @@ struct KeyPlanTests {
     @Test("An original that is current again is not taken for an interrupted copy")
     func original() {
         var (saved, target) = (Self.history("ab"), Self.target("a"))
-        target.newestId = saved[0].id.text
+        (target.newestId, target.newestMilliseconds) = (saved[0].id.text, 1)
         #expect(KeyPlan(saved, over: target, overwrites: false).outcome == .kept)
         saved.removeLast()
         #expect(KeyPlan(saved, over: target, overwrites: false).outcome == .present)
+    }
+
+    @Test("The same content with another time is not taken for an interrupted copy", arguments: ["ab", "a-"], [false, true])
+    func rewritten(saved: String, renewsTimes: Bool) {
+        var target = Self.target("a")
+        (target.newestMilliseconds, target.renewsTimes) = (9, renewsTimes)
+        let careful = KeyPlan(Self.history(saved), over: target, overwrites: false)
+        #expect(careful.outcome == .kept && careful.versions.isEmpty && careful.isInterrupted == renewsTimes)
+        let plan = KeyPlan(Self.history(saved), over: target, overwrites: true)
+        #expect(Self.text(plan.versions) == (saved == "ab" ? "b" : renewsTimes ? "-" : ""))
     }
 
     @Test("A noncurrent null version is destroyed only on request")

@@ -1,3 +1,4 @@
+import AccessPolicy
 import Backup
 import Crypto
 import Foundation
@@ -44,15 +45,41 @@ actor BucketTarget: ExtractionTarget {
         keys.removeFirst(found.count)
         return zip(asked, found).map { saved, target in
             let plan = KeyPlan(saved.versions, over: target, overwrites: overwrites)
-            return ExtractionJob(
+            var job = ExtractionJob(
                 key: saved.key, name: "\(saved.key)", outcome: plan.outcome,
                 versions: plan.versions.isEmpty ? saved.versions : plan.versions, condition: target.revision)
+            job.resumes = plan.isInterrupted && job.writes
+            if plan.outcome == .kept {
+                job.remark = plan.isInterrupted ? Self.interruptionRemark : nil
+            } else if saved.versions.last?.isMarker == true {
+                job.remark = Self.deletionRemark
+            }
+            return job
         }
     }
 
-    func check(_ version: SavedVersion) async throws {
+    private static let interruptionRemark =
+        "Some kept objects equal an older version in the backup. If an interrupted extraction left them, --overwrite resumes it."
+    private static let deletionRemark =
+        "A key that was deleted before the backup stays behind its delete marker. Read its versions by id, or use --to-dir."
+
+    func checkRoom(for jobs: [ExtractionJob<UInt64>]) async throws {
+        guard let first = jobs.first else { return }
+        let request = RoomRequest(bucket: name, key: Data(first.key.bytes), byteCount: jobs.reduce(0) { $0 &+ $1.byteCount })
+        _ = try await node.call(NodeRequest(.checkRoom(request)))
+    }
+
+    func check(_ version: SavedVersion) async throws -> String? {
         if version.info.wasLeased { throw ExtractionRefusal("it belonged to a lease, and would never expire without it") }
         _ = try await dataKey(of: version)
+        let list = AccessControlList(stored: version.record.attributes.accessControlList)
+        guard let prepared, prepared.keepsAccess, !list.isEmpty else { return nil }
+        guard list.isPublic else {
+            return "Some objects return with ACLs for other accounts. Check that those are still right."
+        }
+        return prepared.blocksPublicGrants
+            ? "The ACLs of some objects lose their public grants, because the bucket or the account has BlockPublicAcls."
+            : "Some objects return with public ACLs. Check that those are still right."
     }
 
     func write(

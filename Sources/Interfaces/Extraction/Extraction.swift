@@ -1,5 +1,6 @@
 import Authorization
 import Backup
+import BodyIdentity
 import FileAccess
 import MetadataState
 import Migration
@@ -22,6 +23,14 @@ struct ExtractionJob<Condition: Sendable>: Sendable {
     var versions: [PlannedVersion]
     /// What the target had when the job was planned.
     let condition: Condition
+    /// The current object is an older version that an earlier run has copied.
+    var resumes = false
+    var remark: String?
+
+    var writes: Bool { outcome == .bringBack || outcome == .replace }
+    /// An older version is current until the last one is written.
+    var writesHistory: Bool { writes && versions.count > 1 }
+    var byteCount: UInt64 { versions.reduce(0) { $0 &+ $1.size } }
 }
 
 /// A bucket of the cluster, or a directory.
@@ -33,7 +42,10 @@ protocol ExtractionTarget: Sendable {
     /// Plans the first keys, at least one, and removes them.
     func plan(_ keys: inout ArraySlice<SavedKey>) async throws -> [ExtractionJob<Condition>]
     /// Throws an `ExtractionRefusal` if the version could not be written. It changes nothing.
-    func check(_ version: SavedVersion) async throws
+    /// - Returns: a remark for the operator.
+    func check(_ version: SavedVersion) async throws -> String?
+    /// Throws an `ExtractionRefusal` if all their versions together do not fit.
+    func checkRoom(for jobs: [ExtractionJob<Condition>]) async throws
     /// - Parameter version: nil for a delete marker.
     /// - Returns: the condition for the next version, or nil if somebody else has written meanwhile, which stays.
     func write(
@@ -59,6 +71,9 @@ package final class Extraction: Sendable {
     private let node: NodeClient
     private let keys: SavedKeys
     private let state: Mutex<ExtractionReport>
+    private let unfinishedHistoryCount = Atomic(0)
+    /// The outside stores that a preview has read from.
+    private let readableStores = Mutex<Set<String>>([])
     private let notice: @Sendable (ExtractionReport.Key) -> Void
 
     /// - Parameters:
@@ -74,6 +89,9 @@ package final class Extraction: Sendable {
 
     /// So far.
     package var report: ExtractionReport { state.withLock { $0 } }
+
+    /// After a run that has thrown: whether some key may have an older version as its current one.
+    package var stoppedInHistory: Bool { options.performs && unfinishedHistoryCount.load(ordering: .relaxed) > 0 }
 
     /// - Parameter owner: the account that the bucket must belong to, if it is not the one in the backup.
     package func run(toBucket name: String, owner: String?) async throws {
@@ -113,58 +131,69 @@ package final class Extraction: Sendable {
             keys = keys.suffix(1)
         }
         try await extract(keys[...], to: target)
-        guard isPrepared else {
-            let hint = source.hasAllVersions ? "" : " With --all-versions, it also looks at those that were deleted then."
-            throw ExtractionRefusal("No object in the backup's bucket '\(source.name)' matches.\(hint)")
-        }
+        guard isPrepared else { throw ExtractionRefusal(try await source.explainNoMatch()) }
     }
 
     /// - Parameter listed: with their versions newest first.
-    private func extract(_ listed: ArraySlice<SavedKey>, to target: some ExtractionTarget) async throws {
+    private func extract<Target: ExtractionTarget>(_ listed: ArraySlice<SavedKey>, to target: Target) async throws {
         var keys: ArraySlice<SavedKey> = []
         for key in listed {
             if key.versions.count > TargetKey.versionCountMax {
                 let reason = "it has over \(TargetKey.versionCountMax) versions. Extract it without --all-versions"
-                note(.init(key: "\(key.key)", outcome: .failed, bytes: 0, reason: reason))
+                note(
+                    .init(key: "\(key.key)", outcome: .failed, bytes: key.versions.reduce(0) { $0 &+ $1.size }, reason: reason))
             } else {
                 keys.append(SavedKey(key: key.key, versions: key.versions.reversed()))
             }
         }
-        var jobs = try await keys.isEmpty ? [] : target.plan(&keys)[...]
-        try await inParallel(Self.parallelCount) {
-            while jobs.isEmpty, !keys.isEmpty { jobs = try await target.plan(&keys)[...] }
-            return jobs.popFirst()
-        } work: { [self] job in
-            try await carryOut(job, at: target)
+        var jobs: ArraySlice<ExtractionJob<Target.Condition>> = []
+        while !keys.isEmpty { jobs += try await target.plan(&keys) }
+        // If not all keys fit, they take turns, so that none uses up the room for the newest version of another.
+        var isTight = false
+        if jobs.contains(where: \.writesHistory) {
+            do { try await target.checkRoom(for: jobs.filter(\.writes)) } catch is ExtractionRefusal { isTight = true }
+        }
+        try await inParallel(isTight ? 1 : Self.parallelCount) {
+            jobs.popFirst()
+        } work: { [self, isTight] job in
+            try await carryOut(job, at: target, checksRoom: isTight)
         }
     }
 
-    private func carryOut<Target: ExtractionTarget>(_ job: ExtractionJob<Target.Condition>, at target: Target) async throws {
-        var (outcome, reason, condition) = (job.outcome, job.reason, job.condition)
-        var (byteCount, hasFailed) = (UInt64(0), false)
-        if outcome == .bringBack || outcome == .replace, job.versions.count > 1, let newest = job.versions.last {
-            // If the newest version failed after older ones were written, one of those would be current.
-            do { try await prove(newest, of: job.key, for: target) } catch  where Self.concernsOneObject(error) {
-                (outcome, reason) = (.failed, "\(error)")
+    private func carryOut<Target: ExtractionTarget>(_ job: ExtractionJob<Target.Condition>, at target: Target, checksRoom: Bool)
+        async throws
+    {
+        var (job, condition) = (job, job.condition)
+        // If the newest version failed after older ones were written, one of those would be current.
+        if job.writesHistory, let newest = job.versions.last {
+            do {
+                if checksRoom { try await target.checkRoom(for: [job]) }
+                try await prove(newest, of: job.key, for: target)
+            } catch  where Self.concernsOneObject(error) {
+                (job.outcome, job.reason) = (.failed, "none of its \(job.versions.count) missing versions is written: \(error)")
             }
         }
-        for version in job.versions where outcome == .bringBack || outcome == .replace {
-            // The delete marker above a version that has failed would hide something else.
-            if version.isMarker, hasFailed { continue }
+        let isHistory = job.writesHistory
+        if isHistory { unfinishedHistoryCount.add(1, ordering: .relaxed) }
+        var isOlderCopyCurrent = job.resumes
+        for version in job.versions where job.writes {
+            // A delete marker may hide only what the extraction has written.
+            if version.isMarker, !isOlderCopyCurrent { continue }
             do {
                 if let next = try await copy(version, for: job, to: target, if: condition) {
-                    (condition, byteCount, hasFailed) = (next, byteCount + version.size, false)
+                    (condition, isOlderCopyCurrent) = (next, !version.isMarker && version != job.versions.last)
                 } else {
-                    outcome = .kept
+                    (job.outcome, isOlderCopyCurrent) = (.kept, false)
                 }
             } catch  where Self.concernsOneObject(error) {
                 // One lost version does not keep the others back.
-                reason = reason ?? (job.versions.count > 1 ? "version \(version.id.text): \(error)" : "\(error)")
-                hasFailed = true
+                job.reason = job.reason ?? (isHistory ? "version \(version.id.text): \(error)" : "\(error)")
             }
         }
-        if outcome == .present || outcome == .kept { byteCount = job.versions.reduce(0) { $0 &+ $1.size } }
-        note(.init(key: job.name, outcome: reason == nil ? outcome : .failed, bytes: byteCount, reason: reason))
+        if isHistory { unfinishedHistoryCount.subtract(1, ordering: .relaxed) }
+        if isOlderCopyCurrent { job.reason = job.reason.map { "an older version is left as the current one: \($0)" } }
+        state.withLock { $0.add(remark: job.remark) }
+        note(.init(key: job.name, outcome: job.reason == nil ? job.outcome : .failed, bytes: job.byteCount, reason: job.reason))
     }
 
     private func copy<Target: ExtractionTarget>(
@@ -190,17 +219,30 @@ package final class Extraction: Sendable {
         }
     }
 
-    /// Makes the checks of a preview. No body is read yet.
+    /// Makes the checks of a preview. It reads at most the beginning of a body in an outside store.
     private func open(_ planned: PlannedVersion, of key: ObjectKey, for target: some ExtractionTarget) async throws -> (
         SavedVersion, SavedContentReader
     ) {
         let version = try await source.version(planned.id, of: key, withContent: options.performs)
         if version.info.isExternal { throw ExtractionRefusal("its body is client-managed, so the backup only describes it") }
         if let obstacle = try await source.backup.obstacle(to: version.content) { throw ExtractionRefusal(obstacle) }
-        try await target.check(version)
-        return (
-            version, SavedContentReader(version.content, in: source.backup) { [node] in try await node.read($0, $1, range: $2) }
-        )
+        let remark = try await target.check(version)
+        let bytes = SavedContentReader(version.content, in: source.backup) { [node] in try await node.read($0, $1, range: $2) }
+        if !options.performs { try await tryOutsideStores(of: version.content, bytes) }
+        state.withLock { $0.add(remark: remark) }
+        return (version, bytes)
+    }
+
+    /// The node may lack a store, or its keys. One successful read answers that for the whole store.
+    private func tryOutsideStores(of content: ObjectContent, _ bytes: SavedContentReader) async throws {
+        for segment in content.segments {
+            guard case .stored(let body) = segment.place,
+                let store = try await source.backup.read({ try $0.bodyReference(body.id)?.copy?.store }),
+                !readableStores.withLock({ $0.contains(store) })
+            else { continue }
+            do { _ = try await bytes.read(at: segment.start, maxByteCount: 1) } catch { throw await bytes.failure ?? error }
+            readableStores.withLock { _ = $0.insert(store) }
+        }
     }
 
     /// Otherwise the next object would fail in the same way.

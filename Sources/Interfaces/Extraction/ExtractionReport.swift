@@ -27,6 +27,11 @@ package struct ExtractionReport: Sendable, Encodable {
 
     package var keyCount: Int { sums.values.reduce(0) { $0 + $1.keys } }
 
+    /// Each is shown once, however many keys it concerns.
+    mutating func add(remark: String?) {
+        if let remark, !remarks.contains(remark) { remarks.append(remark) }
+    }
+
     mutating func add(_ key: Key) {
         sums[key.outcome.rawValue, default: Sum()].keys += 1
         sums[key.outcome.rawValue, default: Sum()].bytes &+= key.bytes

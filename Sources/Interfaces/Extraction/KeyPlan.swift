@@ -50,6 +50,9 @@ package struct TargetKey: Codable, Sendable {
     package var fingerprints: [UInt64] = []
     /// Of the newest version.
     package var newestId: String?
+    package var newestMilliseconds: UInt64?
+    /// The bucket has lifecycle rules, so copies do not keep the times of their originals.
+    package var renewsTimes = false
     /// Of the current object, or 0 if there is none.
     package var revision: UInt64 = 0
     /// Versioning is suspended, so a write would destroy a noncurrent null version.
@@ -63,6 +66,8 @@ package struct KeyPlan: Equatable, Sendable {
     package let outcome: ExtractionOutcome
     /// In the order of writing. A delete marker only ever follows a version from the backup.
     package let versions: [PlannedVersion]
+    /// The current object is an older version from an interrupted run. If it is kept, it only looks like one.
+    package private(set) var isInterrupted = false
 
     /// - Parameter history: the chosen versions in the backup, oldest first.
     package init(_ history: [PlannedVersion], over target: TargetKey, overwrites: Bool) {
@@ -70,8 +75,14 @@ package struct KeyPlan: Equatable, Sendable {
         let saved = history.indices.filter { !history[$0].isMarker || $0 > 0 && !history[$0 - 1].isMarker }.map { history[$0] }
         let current = target.fingerprints.last.flatMap { $0 == PlannedVersion.marker ? nil : $0 }
         if let doneCount = Self.interruption(of: saved, at: target) {
-            (outcome, versions) = (.bringBack, Array(saved[doneCount...]))
-            return
+            // A client may have written the same content again. Only the original's time proves a copy.
+            let isProved = saved[doneCount - 1].modifiedMilliseconds == target.newestMilliseconds
+            if isProved || target.renewsTimes {
+                outcome = isProved ? .bringBack : overwrites ? .replace : .kept
+                versions = outcome == .kept ? [] : Array(saved[doneCount...])
+                isInterrupted = true
+                return
+            }
         }
         var needed = Self.missing(of: saved, in: target.fingerprints)
         if let newest = saved.last, needed.last != newest, needed.last?.fingerprint ?? current ?? 0 != newest.fingerprint {
@@ -88,7 +99,7 @@ package struct KeyPlan: Equatable, Sendable {
         }
     }
 
-    /// How many versions an earlier run has copied, if the target ends with copies of the oldest ones and lacks later ones.
+    /// How many versions an earlier run may have copied, if the target ends with the likes of the oldest ones and lacks later ones.
     private static func interruption(of saved: [PlannedVersion], at target: TargetKey) -> Int? {
         var unseen = saved[...]
         for fingerprint in target.fingerprints where fingerprint == unseen.first?.fingerprint { unseen.removeFirst() }

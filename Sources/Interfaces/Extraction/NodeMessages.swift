@@ -10,6 +10,8 @@ enum NodeStep: Codable, Sendable {
     case prepare(BucketRequest)
     /// Answered with a `TargetKey` for each of the first keys.
     case look(LookRequest)
+    /// Answered with nothing, or refused.
+    case checkRoom(RoomRequest)
     /// An `ObjectEncryption`. Answered with a `KeyReply`.
     case tryKey(Data)
     /// Followed by the version's stored bytes. Answered with a `WriteReply`.
@@ -50,6 +52,7 @@ struct PreparedBucket: Codable, Sendable {
     var owner: String
     /// It has the name and the owner of the bucket in the backup, so objects keep their owners and ACLs.
     var keepsAccess: Bool
+    var blocksPublicGrants = false
     var remarks: [String] = []
 }
 
@@ -59,6 +62,12 @@ struct LookRequest: Codable, Sendable {
     var bucket: String
     var keys: [Data]
     var allVersions: Bool
+}
+
+struct RoomRequest: Codable, Sendable {
+    var bucket: String
+    var key: Data
+    var byteCount: UInt64
 }
 
 struct KeyReply: Codable, Sendable {

@@ -15,6 +15,12 @@ package enum KeySelection: Sendable {
     case prefix([UInt8])
     case key([UInt8])
 
+    fileprivate var bytes: [UInt8] {
+        switch self {
+        case .prefix(let bytes), .key(let bytes): bytes
+        }
+    }
+
     /// The next versions, newest first within a key.
     func page(
         of bucket: BucketRecord, after marker: ListObjectVersionsPage.Marker?, countMax: Int = 1000,
@@ -80,6 +86,31 @@ package struct SavedBucket: Sendable {
                 record: bare, manifest: manifest, info: reader.info(found, manifest: manifest, in: record),
                 content: isSkipped ? ObjectContent(inline: .init()) : try reader.content(of: found, manifest: manifest))
         }
+    }
+
+    /// What to tell the operator if nothing is chosen.
+    package func explainNoMatch() async throws -> String {
+        let (text, slash) = (selection.bytes, UInt8(ascii: "/"))
+        let folder = text.last == slash ? text : text + [slash]
+        var hint = hasAllVersions ? "" : " With --all-versions, it also looks at those that were deleted then."
+        if case .key = selection, try await has(.prefix(folder)) {
+            hint = " That is a folder, so use --prefix instead of --key."
+        } else if text.first == slash {
+            hint = " Keys rarely begin with a slash, so try without it."
+        } else if text.contains(where: "*?".utf8.contains) {
+            hint = " Wildcards are not supported. Use --prefix with the beginning of the keys."
+        }
+        return "No object in the backup's bucket '\(name)' matches.\(hint)"
+    }
+
+    /// Among all versions of all keys, chosen or not.
+    func hasKeyOrFolder(_ name: [UInt8]) async throws -> Bool {
+        if try await has(.key(name)) { return true }
+        return try await has(.prefix(name + [UInt8(ascii: "/")]))
+    }
+
+    private func has(_ keys: KeySelection) async throws -> Bool {
+        try await backup.read { try !keys.page(of: record, after: nil, countMax: 1, in: $0).versions.isEmpty }
     }
 
     /// Whether an object that is chosen too has this key as its folder.

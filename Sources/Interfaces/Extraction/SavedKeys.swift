@@ -23,6 +23,11 @@ package actor SavedKeys {
             }
         unlocking = task
         let records = try await task.value
-        do { return try await trial.dataKey(wrapped, with: records) } catch { throw ExtractionRefusal(error.message) }
+        do { return try await trial.dataKey(wrapped, with: records) } catch {
+            let tried =
+                wrapped.provider == .builtIn
+                ? "Neither the admin token nor any key given with --key-file or --config fits. " : ""
+            throw ExtractionRefusal(tried + error.message)
+        }
     }
 }

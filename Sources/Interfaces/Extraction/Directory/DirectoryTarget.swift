@@ -45,6 +45,9 @@ actor DirectoryTarget: ExtractionTarget {
                 if isCurrent, try await source.isFolder(saved.key) {
                     throw ExtractionRefusal("other keys need its name for a folder. Extract it elsewhere with --key")
                 }
+                if !isCurrent, try await source.hasKeyOrFolder(saved.key.bytes + suffix.utf8) {
+                    throw ExtractionRefusal("another key in the backup needs this version's name. Extract it into a bucket")
+                }
                 outcome = try await decide(version, &place)
             } catch  where error is ExtractionRefusal || error is FileSystemError { reason = "\(error)" }
             jobs.append(
@@ -69,7 +72,13 @@ actor DirectoryTarget: ExtractionTarget {
         return overwrites ? .replace : .kept
     }
 
-    func check(_ version: SavedVersion) async throws { _ = try await cipher(of: version) }
+    /// No file covers another, so a full disk costs only the one that is being written.
+    func checkRoom(for jobs: [ExtractionJob<Place>]) {}
+
+    func check(_ version: SavedVersion) async throws -> String? {
+        _ = try await cipher(of: version)
+        return nil
+    }
 
     nonisolated func write(
         _ version: (saved: SavedVersion, bytes: SavedContentReader)?, for job: ExtractionJob<Place>, if place: Place

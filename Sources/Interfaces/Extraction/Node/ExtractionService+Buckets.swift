@@ -15,6 +15,7 @@ extension ExtractionService {
         let owner = try owner(request.owner, otherwise: saved.owner, isNew: found == nil)
         var prepared = PreparedBucket(
             owner: owner.canonicalID, keepsAccess: name == request.saved.name && owner.canonicalID == saved.owner.canonicalID)
+        prepared.blocksPublicGrants = try blocksPublicGrants(found?.1 ?? documents, of: owner)
         if !documents[.readThrough].isEmpty {
             prepared.remarks.append("The bucket was being read through, so the backup lacks what was only at the old server.")
         }
@@ -72,6 +73,7 @@ extension ExtractionService {
                     : "It does not get the policy, the ACL and the notifications of '\(request.saved.name)'.")
             if !keepsAccess { for kind in tied { documents[kind] = [] } }
         }
+        remarks += try applyAccountBlock(of: owner, to: &documents, of: name)
         if var lifecycle = try LifecycleConfiguration(document: documents[.lifecycle]) {
             remarks.append(Self.lifecycleRemark)
             for (index, rule) in lifecycle.rules.enumerated()

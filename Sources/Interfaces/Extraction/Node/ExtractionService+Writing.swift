@@ -1,3 +1,4 @@
+import AccessPolicy
 import Authorization
 import BodyIdentity
 import Crypto
@@ -40,6 +41,10 @@ extension ExtractionService {
                 throw MalformedExtraction("its sizes are impossible")
             }
             if !request.keepsAccess { (record.owner, record.attributes.accessControlList) = (info.owner, "") }
+            let list = AccessControlList(stored: record.attributes.accessControlList)
+            if list.isPublic, try blocksPublicGrants(documents, of: info.owner) {
+                record.attributes.accessControlList = list.withoutPublicGrants.text
+            }
             try await engine.checkRoom(CheckRoom(bucket: bucket, key: key, byteCount: record.size), read: .eventual)
             let cipher = try await protect(&record, in: info, documents, dataKey: request.dataKey)
             let target = VerbatimTarget(

@@ -42,6 +42,10 @@ package struct ExtractionService: Sendable {
         case .look(let request):
             subject("step=look bucket=\(request.bucket.prefix(64))")
             return AdminJSON.encode(try await look(request))
+        case .checkRoom(let request):
+            subject("step=check-room bucket=\(request.bucket.prefix(64))")
+            try await checkRoom(request)
+            return []
         case .tryKey(let bytes):
             let encryption = try bytes.decoded(ObjectEncryption.decode)
             subject("step=try-key name=\(encryption.key.name.prefix(128))")
@@ -74,6 +78,16 @@ package struct ExtractionService: Sendable {
                 versionCount += found[found.count - 1].fingerprints.count
             }
             return found
+        }
+    }
+
+    private func checkRoom(_ request: RoomRequest) async throws {
+        let key = try ObjectKey([UInt8](request.key))
+        let room = CheckRoom(
+            bucket: BucketReference(name: request.bucket, requiredOwner: nil), key: key, byteCount: request.byteCount)
+        try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
+            // A preview has not created the bucket.
+            if let bucket = try reader.bucket(named: request.bucket) { try reader.metadata.checkRoom(room, in: bucket) }
         }
     }
 
@@ -117,6 +131,7 @@ extension TargetKey {
                 of: bucket, after: marker, countMax: allVersions ? 1000 : 1, in: reader)
             if marker == nil, let newest = page.versions.first {
                 (newestId, revision) = (newest.versionID.text, newest.isDeleteMarker ? 0 : newest.revision)
+                (newestMilliseconds, renewsTimes) = (newest.object.lastModifiedMilliseconds, bucket.controls.hasLifecycle)
             }
             fingerprints += page.infos.map(PlannedVersion.fingerprint)
             marker = page.next

@@ -90,8 +90,11 @@ struct ExtractSnapshot: AsyncParsableCommand {
                     if let toDir { try await extraction.run(toDirectory: toDir) }
                 } catch {
                     let report = extraction.report
-                    if yes, report.keyCount > 0 {
+                    if yes, report.keyCount > 0 || extraction.stoppedInHistory {
                         Console.warn("Stopped after \(Self.summary(of: report)). Run the command again to resume.")
+                    }
+                    if extraction.stoppedInHistory {
+                        Console.warn("Until then, some keys may have an older version as the current one.")
                     }
                     throw error
                 }
@@ -103,7 +106,7 @@ struct ExtractSnapshot: AsyncParsableCommand {
     @Sendable private func notice(_ key: ExtractionReport.Key) {
         guard allKeys || key.outcome == .failed else { return }
         Console.redraw("")
-        Console.warn("\(key.outcome.text): \(key.key)\(key.reason.map { ": \($0)" } ?? "")".printable)
+        Console.warn("\(key.outcome.text(isDone: yes)): \(key.key)\(key.reason.map { ": \($0)" } ?? "")".printable)
     }
 
     /// Until it is cancelled. Without a terminal it is a line for a log now and then.
@@ -121,14 +124,15 @@ struct ExtractSnapshot: AsyncParsableCommand {
         var amounts = TextTable([("WHAT", .left), ("KEYS", .right), ("BYTES", .right)])
         var shown = TextTable([("WHAT", .left), ("BYTES", .right), ("KEY", .left)])
         for outcome in ExtractionOutcome.allCases where report[outcome].keys > 0 || outcome == .bringBack {
-            amounts.add([outcome.text, "\(report[outcome].keys)", Amount.bytes(report[outcome].bytes)])
+            amounts.add([outcome.text(isDone: yes), "\(report[outcome].keys)", Amount.bytes(report[outcome].bytes)])
             for key in report.keys.filter({ $0.outcome == outcome }).sorted(by: { $0.key < $1.key }) {
-                shown.add([outcome.text, Amount.bytes(key.bytes), key.key])
+                shown.add([outcome.text(isDone: yes), Amount.bytes(key.bytes), key.key])
             }
         }
-        var lines = amounts.lines
-        if !allKeys, !report.keys.isEmpty {
-            lines += [""] + shown.lines
+        let showsKeys = !allKeys && !report.keys.isEmpty
+        var lines = showsKeys && report.keyCount == 1 ? [] : amounts.lines
+        if showsKeys {
+            lines += (lines.isEmpty ? [] : [""]) + shown.lines
             let moreCount = report.keyCount - report.keys.count
             if moreCount > 0 { lines.append("… and \(moreCount) more: --all-keys shows them.") }
         }
@@ -143,10 +147,10 @@ struct ExtractSnapshot: AsyncParsableCommand {
 }
 
 extension ExtractionOutcome {
-    fileprivate var text: String {
+    fileprivate func text(isDone: Bool) -> String {
         switch self {
-        case .bringBack: "bring back"
-        case .replace: "replace"
+        case .bringBack: isDone ? "brought back" : "bring back"
+        case .replace: isDone ? "replaced" : "replace"
         case .present: "already there"
         case .kept: "differs, kept"
         case .failed: "cannot extract"

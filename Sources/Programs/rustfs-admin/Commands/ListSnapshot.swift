@@ -101,7 +101,7 @@ struct ListSnapshot: AsyncParsableCommand {
             }
             Console.write(bytes: text)
         }
-        if output == .json { Console.write("]}") } else if count == 0 { Console.warn("No object matches.") }
+        if output == .json { Console.write("]}") } else if count == 0 { Console.warn(try await bucket.explainNoMatch()) }
     }
 
     private func line(_ modified: String, _ size: String, _ version: String, _ key: String) -> String {
