@@ -261,7 +261,12 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
         node.configuration_path.write_text(node.configuration_path.read_text().replace(stores, ""))
     fresh.cluster.start()
     (restore,) = blocks("Recover from a total loss")
-    restore = restore.replace("--from full.snap", "--from monday.snap --base full.snap --yes")
+    (example,) = blocks("Schedule backups", "ini")
+    settings = "\n".join(f"{name}={fresh.environment[name]}" for name in re.findall(r"(?m)^\w+", example))
+    fresh.run(f"mkdir -p cluster/n1; echo '{settings}' >cluster/n1/backup.env")
+    make_client(target).upload_file(str(fresh.backups / "monday.snap"), "backups", "kept/monday.snap")
+    # As in the guide, the shell's own variables are for the cluster.
+    restore = f"export AWS_ENDPOINT_URL={nodes[0].s3_url}\n" + re.sub(r"daily/\S+\.snap", "kept/monday.snap --base full.snap --yes", restore)
     # The doctor comes last, and objects only to the default keys that this test uses.
     assert re.findall(r"^FAILURE \((\w+)", fresh.run(restore, succeeds=False), re.MULTILINE) == ["credentials"]
     assert everything(nodes[2]) == before
