@@ -256,7 +256,7 @@ paths:
     post:
       summary: Perform one step of `rustfs-admin metadata snapshot extract`
       description: |
-        Needs the same credentials as a download. A step creates a missing bucket, looks at keys, tests a wrapped data key, writes one
+        Needs the same credentials as a download. A step creates a missing bucket, looks at keys, checks quotas, tests a wrapped data key, writes one
         version as a backup has stored it, or reads a body that a backup has left in an outside store. The bodies hold stored records,
         and are meant only for rustfs-admin of the same release. `409 Refused` concerns only this step.
       requestBody:
@@ -1389,7 +1389,7 @@ components:
         name: { type: string }
         store: { type: string }
         lineage: { type: string }
-        index: { type: integer, minimum: 0, description: "The log index of the claimed state, or 0 for the owner of the lineage." }
+        index: { type: integer, minimum: 0, description: "The index of the claimed state, or 0 for the owner of the lineage." }
         accepted: { type: boolean, description: "False if its backup or restore has not finished taking it." }
     ClaimName:
       type: object
@@ -1404,7 +1404,7 @@ components:
       properties:
         bucket: { type: string }
         prefix: { type: string, default: "", description: Rewind only keys with this prefix. }
-        to: { type: string, description: "A time such as 2026-12-24T18:00:00Z, or a log index." }
+        to: { type: string, description: "A time such as 2026-12-24T18:00:00Z, or an index of the state." }
         index: { type: integer, minimum: 1, description: The index from the first response. Omit it to start a new rewind. }
         after: { type: string, description: The `next` value from the previous response. }
         perform: { type: boolean, default: false, description: "If false, the request is a dry run that only reports what would be done." }
@@ -1413,7 +1413,7 @@ components:
       required: [index, keys]
       additionalProperties: false
       properties:
-        index: { type: integer, minimum: 1, description: The log index at which the rewind started. Rewinding to this index undoes the rewind. }
+        index: { type: integer, minimum: 1, description: The state's index at which the rewind started. Rewinding to this index undoes the rewind. }
         keys:
           type: array
           description: Keys that already match their earlier state are omitted.
@@ -1510,6 +1510,7 @@ components:
             - MalformedRequest
             - MethodNotAllowed
             - NoLeader
+            - NoRestore
             - NoSnapshot
             - NoSpace
             - NoState
