@@ -14,6 +14,9 @@ struct ActorTests {
         "CompleteMultipartUpload.swift": (1, "It only reads."),
         "CopyTransfer.swift": (1, "It only reads."),
         "DocumentCache.swift": (1, "It only reads."),
+        "ExtractionService.swift": (1, "It only reads."),
+        "ExtractionService+Buckets.swift": (1, "It adds the cause."),
+        "ExtractionService+Writing.swift": (3, "It adds the cause, and aborted uploads are not in the feed."),
         "LifecycleScan.swift": (2, "The state machine names the actor of expirations."),
         "ListenedBuckets.swift": (1, "It only reads."),
         "MetadataEngine+Buckets.swift": (1, "The library's owner owns the new bucket."),
@@ -22,6 +25,7 @@ struct ActorTests {
         "Provisioner.swift": (1, "It adds the cause."),
         "ReadThroughBucket.swift": (2, "It adds the cause."),
         "ReadThroughEngine.swift": (1, "It only reads."),
+        "SavedBucket.swift": (2, "It only reads."),
         "WrappedKeyScan.swift": (1, "Rewrapping is not in the feed."),
     ]
 
