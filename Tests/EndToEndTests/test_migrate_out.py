@@ -281,12 +281,13 @@ def test_a_store_that_makes_an_older_version_current_fails_the_run(ours, careles
     assert "than the newest is current" in failures(migrate(ours, careless, name, code=1))[f"{name}/k"]
 
 
-def test_a_copy_that_a_store_leaves_unencrypted_is_taken_back(ours, careless, name):
+def test_a_store_that_does_not_encrypt_gets_no_plaintext(ours, careless, name):
     fill(ours, name, [], versioned=True)
     write(ours, name, [("a", b"1"), ("b", b"2")], ServerSideEncryption="AES256")
     careless.dropped = ["x-amz-server-side-encryption"]
     assert len(failures(migrate(ours, careless, name, "--parallel", 1, code=1))) == 2
-    assert (history(careless.s3, name, "a"), careless.proxy.count("PUT", f"{name}/b")) == ([], 0)
+    assert [careless.proxy.count("PUT", f"{name}/{key}") for key in "ab"] == [0, 0]
+    assert not careless.s3.list_multipart_uploads(Bucket=name).get("Uploads")
 
 
 def test_garage_gets_only_what_it_keeps(ours, other, name):

@@ -83,7 +83,9 @@ extension OpenedBackup {
         guard count == header.savedBodies.count else { throw .wrongBase(reason: "\(path) needs bodies that its base lacks") }
     }
 
-    func makeScratch(in directories: [String], for byteCount: UInt64, _ fileSystem: any FileSystem) throws(BackupError) -> String {
+    func makeScratch(in directories: [String], for byteCount: UInt64, _ fileSystem: any FileSystem) throws(BackupError)
+        -> String
+    {
         var reasons: [String] = []
         for directory in directories {
             do throws(FileSystemError) {

@@ -28,21 +28,6 @@ extension Destination {
         return try await listing.nextKey() == key ? try await listing.nextHistory() ?? [] : []
     }
 
-    /// Takes a copy back if the store has ignored the request to encrypt it.
-    func requireEncryption(of object: SourceObject, key: ObjectKey, answer: HTTPHeaders) async throws {
-        let header = "x-amz-server-side-encryption"
-        guard !isOurs, encryption(for: object) != nil, !answer.contains(name: header) else { return }
-        var request = S3Client.Request(
-            method: .HEAD, bucket: bucket, key: key, query: ["versionId": answer.first(name: "x-amz-version-id")])
-        if try await client.send(request).headers.contains(name: header) { return }
-        noteLack(of: .encryption)
-        request.method = .DELETE
-        do { try await retrying { [request] in _ = try await client.send(request) } } catch {
-            throw MigrationError("the destination has stored it unencrypted, and the copy cannot be removed: \(error)")
-        }
-        throw StoreFeature.encryption.refusal()
-    }
-
     /// Ceph 16 ignores the lock of a multipart upload, so what a copy lacks is set afterwards.
     func completeLock(of object: SourceObject, key: ObjectKey, answer: HTTPHeaders) async throws {
         guard !isOurs, controls.hasLock, object.isLocked else { return }

@@ -78,8 +78,6 @@ final class Destination: CopyDestination {
         return true
     }
 
-    func noteLack(of feature: StoreFeature) { state.withLock { _ = $0.lacking.insert(feature) } }
-
     /// Fails if the copy would lose something that the operator has not given up.
     func requireRoom(for object: SourceObject) throws {
         let lacking = state.withLock { $0.lacking }
@@ -113,6 +111,10 @@ final class Destination: CopyDestination {
         if let encryption = encryption(for: object) {
             if !state.withLock({ $0.knownKeys.contains(encryption.keyID) }) {
                 try await run.requireKey(encryption.keyID, in: bucket)
+                if !isOurs, try await !client.encrypts(run.options.probeKey, in: bucket, headers: encryption.headers) {
+                    state.withLock { _ = $0.lacking.insert(.encryption) }
+                    throw StoreFeature.encryption.refusal()
+                }
                 state.withLock { _ = $0.knownKeys.insert(encryption.keyID) }
             }
             headers.merge(encryption.headers) { $1 }

@@ -113,7 +113,6 @@ struct KeyCopy {
                 if !match.keepsTimes { object.keptMilliseconds = nil }
                 try destination.requireRoom(for: object)
                 let isChecked = try await copy(object, to: target)
-                try await destination.requireEncryption(of: object, key: key, answer: await target.lastAnswer)
                 try await destination.completeLock(of: object, key: key, answer: await target.lastAnswer)
                 if !isChecked { log.count { $0.unchecked += 1 } }
             }

@@ -63,7 +63,7 @@ struct MirrorTarget: CopyDestination {
         }
     }
 
-    /// Some servers ignore the request to encrypt, so only an answer that confirms it counts.
+    /// Those of the bucket's default, or else of SSE-S3.
     func encryptionHeaders() async throws -> Result<[String: String], MigrationError> {
         guard settings.isSecure else { return .failure(MigrationError("it is encrypted, and the mirror's url is not https")) }
         return try await encryption.value {
@@ -73,26 +73,18 @@ struct MirrorTarget: CopyDestination {
                     $0.child("Rule")?.child("ApplyServerSideEncryptionByDefault")
                 }
             } catch let error as MigrationError where error.status == 403 && !error.isTransient {}
-            var headers = [Self.encryptionHeader: rule?.value("SSEAlgorithm") ?? "AES256"]
+            var headers = ["x-amz-server-side-encryption": rule?.value("SSEAlgorithm") ?? "AES256"]
             headers["x-amz-server-side-encryption-aws-kms-key-id"] = rule?.value("KMSMasterKeyID").flatMap {
                 $0.isEmpty ? nil : $0
             }
             do {
-                let key = Self.unusedKey(prefix: settings.prefix)
-                let isConfirmed = try await client.probe(key, in: bucket, headers: headers) { upload in
-                    let query = ["uploadId": upload.id, "partNumber": "1"]
-                    return try await client.send(.init(method: .PUT, bucket: bucket, key: key, query: query, body: [0]))
-                        .headers.contains(name: Self.encryptionHeader)
-                }
-                return isConfirmed
+                return try await client.encrypts(Self.unusedKey(prefix: settings.prefix), in: bucket, headers: headers)
                     ? .success(headers) : .failure(MigrationError("it is encrypted, and the target does not encrypt"))
             } catch let error as MigrationError where error.isAboutObject {
                 return .failure(MigrationError("it is encrypted, and the target cannot encrypt: \(error)"))
             }
         }
     }
-
-    private static let encryptionHeader = "x-amz-server-side-encryption"
 
     /// Why no version of the key can be copied.
     func obstacle(to key: ObjectKey) async throws -> String? {

@@ -51,6 +51,15 @@ extension S3Client {
         return try result.get()
     }
 
+    /// Whether these headers make the server encrypt. Some servers ignore them, so only an answer that confirms it counts.
+    package func encrypts(_ key: ObjectKey, in bucket: String, headers: [String: String]) async throws -> Bool {
+        try await probe(key, in: bucket, headers: headers) { upload in
+            let query = ["uploadId": upload.id, "partNumber": "1"]
+            return try await send(.init(method: .PUT, bucket: bucket, key: key, query: query, body: [0])).headers
+                .contains(name: "x-amz-server-side-encryption")
+        }
+    }
+
     /// MinIO and Garage take `/a` for `a`. Garage does not name itself, but both say which key an upload has got.
     /// - Parameter key: begins with a slash.
     package func dropsLeadingSlash(of key: ObjectKey, in bucket: String) async throws -> Bool {
