@@ -1,0 +1,1 @@
+../../../Sources/Engine/Backup/FileSystemFeatures.swift
