@@ -53,7 +53,7 @@ private func checkUnpackedExport(_ body: [UInt8]) {
     let lines = body.split(separator: UInt8(ascii: "\n")).map { Array($0) }
     guard lines.count >= names.count else { return }
     SavedFile.setContents(Dictionary(uniqueKeysWithValues: zip(names.map { "./\($0).json" }, lines)))
-    _ = try? Identities(minIOExport: ".", log: MigrationLog { _ in })
+    _ = try? Identities(minIOExport: ".", log: MigrationLog(isDryRun: false) { _ in })
 }
 
 private func checkHead(_ headers: HTTPHeaders) {

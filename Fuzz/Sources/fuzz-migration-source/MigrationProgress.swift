@@ -1,0 +1,1 @@
+../../../Sources/Interfaces/MigrationCopy/MigrationProgress.swift
