@@ -186,7 +186,7 @@ def test_versions_arrive_once_and_in_order(ours, other, name):
     write(ours, name, [("deleted", b"2"), ("parts", b"3")])
     oldest = ours.s3.list_object_versions(Bucket=name, Prefix="parts")["Versions"][-1]
     ours.s3.delete_object(Bucket=name, Key="parts", VersionId=oldest["VersionId"])
-    assert "a version is gone" in failures(migrate(ours, other, name, "--overwrite", code=1))[f"{name}/parts"]
+    assert "a version is not at the source" in failures(migrate(ours, other, name, "--overwrite", code=1))[f"{name}/parts"]
     assert [history(other.s3, name, key) for key in ("deleted", "parts")] == [[b"1", None, b"2"], [b"1", b"2", b"3"]]
     assert_settled(ours, other, name, "--prefix", "deleted")
 

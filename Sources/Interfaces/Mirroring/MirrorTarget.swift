@@ -34,7 +34,8 @@ struct MirrorTarget: CopyDestination {
         do { headers = try await client.send(.init(bucket: settings.toBucket, query: listing)).headers } catch let error
             as MigrationError where error.code == "NoSuchBucket"
         {
-            throw MigrationError("\(settings.url) has no bucket '\(settings.toBucket)': create it there", kind: error.kind)
+            throw MigrationError(
+                "\(settings.url) has no bucket '\(settings.toBucket)' (NoSuchBucket): create it there", kind: error.kind)
         }
         (isOurs, isMinIO) = (headers.areOurs, headers.areOfMinIO)
         var client = client
