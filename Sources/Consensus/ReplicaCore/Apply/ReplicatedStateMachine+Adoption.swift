@@ -40,7 +40,9 @@ extension ReplicatedStateMachine {
     ) throws(ApplyFailure) {
         guard let genesis, let cluster else { preconditionFailure("a log without a genesis") }
         let index = stateIndex(of: entry.index)
-        if rules.keepsChangeFeed { metadata.beginChangeHistory(from: index, in: transaction) }
+        if rules.keepsChangeFeed {
+            metadata.beginChangeHistory(from: index, isRestore: cluster.version >= .safeDefaults, in: transaction)
+        }
         do throws(MetadataStoreFailure) { try metadata.keepControls(of: old, at: index, in: transaction) } catch {
             throw .store(error)
         }

@@ -70,7 +70,7 @@ extension MetadataStateMachine {
         try beginLineage(lineage, replacing: old.outside, in: transaction)
         try leaveCluster(in: transaction)
         try continueCoordination(of: old, in: transaction)
-        beginChangeHistory(from: index, in: transaction)
+        beginChangeHistory(from: index, isRestore: true, in: transaction)
         try keepControls(of: running, at: index, in: transaction)
         if appliedIndex < index { skip(to: index) }
         finishBatch(in: transaction)

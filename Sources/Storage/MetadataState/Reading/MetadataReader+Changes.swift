@@ -79,7 +79,7 @@ extension MetadataReader {
             throw .failed(.changesExpired, "the oldest retained change is at index \(history.start.index)")
         }
         if request.history == 0, let after = request.after, after.next < history.beginning {
-            throw .failed(.historyChanged, "the position predates a promotion: list again, then watch")
+            throw .failed(.historyChanged, "the position predates a restore or a promotion: list again, then watch")
         }
         var page = ListChangesPage(changes: [], history: history.id, end: end, isLast: true)
         if request.maxChanges == 0 { return page }

@@ -258,16 +258,19 @@ package struct ChangeHistory: Hashable, Sendable {
     /// Another one after the state was replaced by a backup's, or belongs to another cluster: positions mean something else then.
     /// 0: there has been no change yet.
     package private(set) var id: UInt64
-    /// All changes since then were kept, whether they still are or not. After a promotion, `start` may be earlier.
+    /// All changes since then were kept, whether they still are or not. After a promotion or a restore, `start` may be earlier.
     package private(set) var beginning: CommitPosition
     /// The first change that is kept can stand here.
     package var start: CommitPosition
     /// Of all records up to the last removal, for when none is left to tell.
     var byteCount: UInt64
 
-    init(from index: UInt64) {
-        let beginning = CommitPosition(index: index, offset: 0)
-        self.init(id: 0, beginning: beginning, start: beginning, byteCount: 0)
+    /// - Parameter isRestore: the entry at `index` replaces the state. It takes the first position, so that a reader from just before
+    ///   it is told so even if neither history has an id.
+    init(from index: UInt64, isRestore: Bool = false) {
+        self.init(
+            id: 0, beginning: CommitPosition(index: index, offset: isRestore ? 1 : 0),
+            start: CommitPosition(index: index, offset: 0), byteCount: 0)
     }
 
     /// - Parameter milliseconds: when the first change is made, UTC.

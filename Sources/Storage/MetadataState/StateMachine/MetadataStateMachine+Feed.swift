@@ -119,9 +119,11 @@ extension MetadataStateMachine {
     package var hasChangeHistory: Bool { feed.history != nil }
 
     /// Keeps all changes from an index on. Outside of operations.
-    package mutating func beginChangeHistory(from index: UInt64, in transaction: some KeyValueTransaction) {
+    package mutating func beginChangeHistory(
+        from index: UInt64, isRestore: Bool = false, in transaction: some KeyValueTransaction
+    ) {
         precondition(feed.history == nil && index > appliedIndex, "a history begins once, with what is to come")
-        let history = ChangeHistory(from: index)
+        let history = ChangeHistory(from: index, isRestore: isRestore)
         feed.history = history
         transaction.put(history.encode(), for: KeySchema.changeHistory, in: KeySchema.system)
     }
