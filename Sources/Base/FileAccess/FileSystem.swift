@@ -88,8 +88,7 @@ extension FileSystem {
 
     /// Makes `path` and what is missing above it, durably.
     package func makeDirectories(_ path: String) throws(FileSystemError) {
-        var parent = "/"
-        var prefix = ""
+        var (parent, prefix) = path.hasPrefix("/") ? ("/", "") : (".", ".")
         for component in path.split(separator: "/") {
             prefix += "/" + component
             var isThere = false

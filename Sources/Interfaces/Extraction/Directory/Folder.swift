@@ -1,5 +1,4 @@
 import FileAccess
-import Foundation
 import Glibc
 
 /// What a name in a folder stands for. It changes when a file is written or replaced.
@@ -31,8 +30,7 @@ final class Folder: Sendable {
     /// The operator has chosen this path, so it may have links. - Returns: nil if it is missing and not to be created.
     static func root(_ path: String, creates: Bool) throws -> Folder? {
         if creates, unsafe access(path, F_OK) != 0 {
-            try POSIXFileSystem().makeDirectories(
-                path.hasPrefix("/") ? path : "\(FileManager.default.currentDirectoryPath)/\(path)")
+            try POSIXFileSystem().makeDirectories(path)
             _ = unsafe chmod(path, 0o700)
         }
         let descriptor = unsafe open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
