@@ -20,7 +20,14 @@ extension BackupWriter {
                 if try fileSystem.exists(path) {
                     throw FileSystemError(number: FileSystemError.Code.exists.number, operation: "rename", path: path)
                 }
-                if (try? fileSystem.rename(temporaryPath, to: path)) == nil, !isPublished { try copy() }
+                if (try? fileSystem.rename(temporaryPath, to: path)) == nil, !isPublished {
+                    try copy()
+                    // Some file systems store a file only when it is closed, and an error of that is lost.
+                    guard isPublished else {
+                        try? fileSystem.unlink(path)
+                        throw FileSystemError(number: FileSystemError.Code.io.number, operation: "copy", path: path)
+                    }
+                }
             }
         }
         // The backup is stored, even if the directory lets nothing be deleted.
