@@ -20,7 +20,7 @@ package struct ExportedState: Sendable {
     /// Blocks.
     init(_ source: BackupSource) throws(BackupError) {
         let live: RocksDBStore
-        do throws(EngineError) { live = try source.store() } catch { throw .stopped }
+        do throws(EngineError) { live = try source.store() } catch { throw .cluster(error) }
         try self.init(of: live, source, mayStallWrites: false)
     }
 

@@ -121,9 +121,10 @@ extension AdminError {
         case .exists: (.conflict, "Exists")
         case .busy: (.conflict, "Busy")
         case .stopped: (.serviceUnavailable, "Stopping")
+        case .cluster: (.serviceUnavailable, "Unavailable")
         case .spaceMissing, .reserveNeeded: (.insufficientStorage, "NoSpace")
         case .foreign, .unknownVersion, .newerState, .unknownSchema, .cutShort, .damaged, .body, .state, .withoutBodies,
-            .notEmpty, .outsideStore, .collected, .absent, .tooManyLost, .keyless, .cluster,
+            .notEmpty, .outsideStore, .collected, .absent, .tooManyLost, .keyless,
             .interrupted, .nowhereToUnpack, .inUse, .bodyStore, .fileSystem, .store, .transfer:
             (.internalServerError, "Failed")
         }
