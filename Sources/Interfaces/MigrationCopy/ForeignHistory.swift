@@ -48,7 +48,7 @@ package struct MinIOKeys {
             return "MinIO would hide it from listings, because '\(parent)' is an object too: rename one of the two"
         }
         above.append(key)
-        if key.bytes.first == UInt8(ascii: "/") || key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed()) {
+        if key.bytes.first == UInt8(ascii: "/") || key.isMinIOFolderName {
             return "MinIO would store it under another key: rename it"
         }
         guard key.isFolder, history.dropLast().contains(where: { $0.size > 0 }) else { return nil }

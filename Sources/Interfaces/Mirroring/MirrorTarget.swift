@@ -89,7 +89,7 @@ struct MirrorTarget: CopyDestination {
 
     /// Why no version of the key can be copied.
     func obstacle(to key: ObjectKey) async throws -> String? {
-        var isAlias = isMinIO && key.bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
+        var isAlias = isMinIO && key.isMinIOFolderName
         if !isAlias, !isOurs, key.bytes.first == UInt8(ascii: "/") {
             isAlias = try await dropsLeadingSlash.value {
                 let key = Self.unusedKey(prefix: settings.prefix.isEmpty ? "/" : settings.prefix)

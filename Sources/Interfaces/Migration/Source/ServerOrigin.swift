@@ -169,10 +169,13 @@ private struct ServerOrigin: ObjectOrigin {
 }
 
 extension ObjectKey {
-    /// To a server that takes keys for paths. MinIO answers for `/a` with `a`, and for `a__XLDIR__` with `a/`.
+    /// To a server that takes keys for paths. MinIO answers for `/a` with `a`.
     fileprivate var mayNameAnother: Bool {
         let steps = bytes.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         return steps.contains { $0.allSatisfy { $0 == UInt8(ascii: ".") } } || bytes.contains(UInt8(ascii: "\\"))
-            || bytes.reversed().starts(with: "__XLDIR__".utf8.reversed())
+            || isMinIOFolderName
     }
+
+    /// MinIO stores `a/` as `a__XLDIR__`, so the two are one object there.
+    package var isMinIOFolderName: Bool { bytes.reversed().starts(with: "__XLDIR__".utf8.reversed()) }
 }
