@@ -36,6 +36,8 @@ extension MirroredKey {
                 refusal = "the target refuses \(error.code == "InvalidTag" ? "its tags" : "it"): \(error)"
             } catch let error as EngineError where error.code == .corruption {
                 refusal = "it cannot be read here: \(error)"
+            } catch let error as MigrationError where error.status == 403 {
+                throw MigrationError("\(step.activity) is refused: \(error)", kind: error.kind)
             }
         }
         return refusal
@@ -81,5 +83,16 @@ extension MirroredKey {
     private func setTags(of object: SourceObject, version: String?) async throws {
         let tags = try object.attributes().tags
         try await insisting { try await target.client.setTags(tags, of: key, version: version, in: target.bucket) }
+    }
+}
+
+extension KeyPlan.Step {
+    /// Tells the operator which permission is missing.
+    fileprivate var activity: String {
+        switch self {
+        case .copy: "writing an object"
+        case .delete: "deleting an object"
+        case .tag: "setting an object's tags"
+        }
     }
 }
