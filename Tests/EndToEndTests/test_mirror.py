@@ -1,9 +1,11 @@
 """Mirrors into a second server of ours, behind a proxy that fails on command."""
 
 import contextlib
+import email.utils
 import json
 import os
 import signal
+from datetime import timedelta
 
 import pytest
 from support import backups
@@ -34,6 +36,17 @@ class Disguise(Handler):
         return super().forward()
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
+
+
+class SlowClock(Disguise):
+    """Its clock is ten minutes behind."""
+
+    def answer(self, status, headers, body, is_cut=False):
+        def earlier(date):
+            return email.utils.format_datetime(email.utils.parsedate_to_datetime(date) - timedelta(minutes=10), usegmt=True)
+
+        dated = [(name, earlier(value) if name.lower() in ("date", "last-modified") else value) for name, value in headers]
+        super().answer(status, dated, body, is_cut)
 
 
 @pytest.fixture(scope="module")
@@ -209,8 +222,15 @@ def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
     copy.wait_for({"k": b"new"})
 
 
-def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, make_copy, tmp_path):
+def restore(cluster, path):
+    run = rustfs_admin("metadata", "snapshot", "restore", "--path", path, "--yes", node=cluster.nodes[0])
+    assert run.code == 0, run
+
+
+@pytest.mark.parametrize("handler", [SlowClock, pytest.param(Disguise, marks=pytest.mark.long)])
+def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, make_copy, tmp_path, handler):
     copy = make_copy()
+    copy.proxy.RequestHandlerClass = handler
     section = copy.section(copy_deletions=True)
     cluster, s3 = start(own_cluster, section)
     enable_versions(s3, "files")
@@ -222,8 +242,7 @@ def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, 
     copy.wait_for(newer)
     settle(cluster)
 
-    run = rustfs_admin("metadata", "snapshot", "restore", "--path", tmp_path / "night.snap", "--yes", node=cluster.nodes[0])
-    assert run.code == 0, run
+    restore(cluster, tmp_path / "night.snap")
     copy.wait_for(newer | {"deleted": b"back"})
     assert [each["key"] for each in settle(cluster)["skipped"]] == ["changed"]
     assert copy.objects() == newer | {"deleted": b"back"}
@@ -238,6 +257,19 @@ def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, 
     copy.wait_for(wanted)
     settle(cluster)
     assert copy.objects() == wanted
+
+
+def test_a_restore_is_noticed_although_nothing_was_written_since_the_last(own_cluster, make_copy, tmp_path):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster)
+    backups.create(cluster.nodes[0], tmp_path / "empty.snap")
+    wanted = put(s3, {"k": b"only in the second backup"})
+    backups.create(cluster.nodes[0], tmp_path / "full.snap")
+    restore(cluster, tmp_path / "empty.snap")
+    restart(cluster, copy.section())
+    settle(cluster)
+    restore(cluster, tmp_path / "full.snap")
+    copy.wait_for(wanted)
 
 
 def test_deleting_the_newest_version_does_not_roll_the_copy_back(own_cluster, make_copy):
@@ -284,12 +316,13 @@ def test_a_mirror_that_may_not_write_is_failing(own_cluster, make_copy):
     with copy.proxy.fault("denied", method="PUT"):
         restart(cluster, copy.section())
         wait_until(lambda: status(cluster).get("last_comparison_age_ms") is not None, 60, "a comparison")
-        assert status(cluster)["state"] == "failing"
+        found = status(cluster)
+        assert found["state"] == "failing" and "writing an object is refused" in json.dumps(found)
 
 
 def test_the_deletions_of_a_bucket_that_is_gone_are_copied(own_cluster, make_copy):
     copy = make_copy()
-    cluster, s3 = start(own_cluster, copy.section(copy_deletions=True))
+    _, s3 = start(own_cluster, copy.section(copy_deletions=True))
     copy.wait_for(put(s3, {"a": b"1", "b": b"2"}))
     with copy.proxy.fault("down"):
         s3.delete_objects(Bucket="files", Delete={"Objects": [{"Key": "a"}, {"Key": "b"}]})

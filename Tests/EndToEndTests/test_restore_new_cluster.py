@@ -248,6 +248,9 @@ def test_a_second_attempt_succeeds_after_a_crash(own_cluster, count):
     node.kill()
     disks.slow_down(node, 0)
     assert cluster.start().nodes[0].client().request("HEAD", "/files").status == 404
+    held = node.data / "metadata/mx/HELD"
+    if count == 0:
+        wait_until(held.exists, 60, "bodies are held back")
     restore(node, path)
     assert {name: get(node, name).body for name in contents} == contents
-    wait_until(lambda: not (node.data / "metadata/mx/HELD").exists(), 60, "no body is held back")
+    wait_until(lambda: not held.exists(), 60, "no body is held back")

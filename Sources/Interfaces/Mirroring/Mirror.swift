@@ -45,7 +45,7 @@ package final class Mirror: Sendable {
     /// - Throws: if the target cannot be reached, or must not be written to.
     func target() async throws -> MirrorTarget {
         try await knownTarget.value { [self] in
-            let target = try await MirrorTarget(client.value(connect), settings, encryption: encryption)
+            let target = try await MirrorTarget(client.value(connect), settings, encryption: encryption) { now }
             if settings.mirroredBuckets.contains(target.bucket), try await bucket(named: target.bucket) != nil,
                 try await isItself.value({ [engine] in try await target.isIn(engine) })
             {

@@ -13,6 +13,8 @@ struct MirrorTarget: CopyDestination {
     let hasVersions: Bool
     let hasTags: Bool
     let isMinIO: Bool
+    /// How far its clock is behind ours at most; 0 if nothing shows that it is behind.
+    let clockLagMilliseconds: UInt64
     /// Headers are sent with one space for each run of blanks, as a signature has them.
     var collapsesBlanks = false
     /// Tags are not sent with the object.
@@ -25,9 +27,10 @@ struct MirrorTarget: CopyDestination {
     var ownsUploads: Bool { true }
 
     /// - Throws: if the bucket cannot be listed.
-    init(_ client: S3Client, _ settings: MirrorSettings, encryption: Remembered<Result<[String: String], MigrationError>>)
-        async throws
-    {
+    init(
+        _ client: S3Client, _ settings: MirrorSettings, encryption: Remembered<Result<[String: String], MigrationError>>,
+        now: () -> UInt64
+    ) async throws {
         (bucket, self.settings, self.encryption) = (settings.toBucket, settings, encryption)
         let listing = ["list-type": "2", "max-keys": "1", "prefix": settings.prefix]
         let headers: HTTPHeaders
@@ -38,6 +41,9 @@ struct MirrorTarget: CopyDestination {
                 "\(settings.url) has no bucket '\(settings.toBucket)' (NoSuchBucket): create it there", kind: error.kind)
         }
         (isOurs, isMinIO) = (headers.areOurs, headers.areOfMinIO)
+        // The header has whole seconds, and the answer has taken some time.
+        let (ours, theirs) = (now(), headers.first(name: "date").flatMap(HTTPDate.milliseconds))
+        clockLagMilliseconds = theirs.map { ours > $0 + 2000 ? ours - $0 : 0 } ?? 0
         var client = client
         client.listsInOrder = isOurs
         self.client = client

@@ -76,7 +76,8 @@ extension MirroredKey {
             plan.obstacle = Self.hiding
         }
         // Its time has whole seconds.
-        let mayBeNewer = isNew == false && copy.modifiedMilliseconds + 1000 > current?.writtenMilliseconds ?? 0
+        let copiedBy = copy.modifiedMilliseconds + 1000 + target.clockLagMilliseconds
+        let mayBeNewer = isNew == false && copiedBy > current?.writtenMilliseconds ?? 0
         guard let wanted else {
             if !mayBeNewer { (plan.steps, plan.difference) = (plan.steps + [.delete], .deleted) }
             return plan
