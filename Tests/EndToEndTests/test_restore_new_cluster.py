@@ -1,5 +1,8 @@
 """After a total loss, a newly installed cluster or single node takes the backup while it runs."""
 
+import contextlib
+import http.client
+import json
 import os
 import shutil
 import threading
@@ -229,6 +232,89 @@ def test_a_single_node_keeps_revocations_locks_and_later_writes_and_frees_the_re
     assert {name: get(node, name).body for name in contents} == contents and get(node, "/files/newer").status == 404
     assert error_of(make_client(node, (key["AccessKeyId"], key["SecretAccessKey"])).list_buckets)[0] == 403
     wait_until(lambda: len(bodies(node)) == 2, 30, "the newer body is deleted")
+
+
+def back_up_public_bucket(node, path):
+    s3 = make_client(node)
+    s3.create_bucket(Bucket="files")
+    s3.put_object(Bucket="files", Key="key", Body=b"secret")
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::files/*"}
+    s3.put_bucket_policy(Bucket="files", Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    backups.create(node, path)
+
+
+def anonymous_status(node):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.s3_port)) as connection:
+        connection.request("GET", "/files/key")
+        return connection.getresponse().status
+
+
+def assert_a_recreated_bucket_stays_private(node, path):
+    s3 = make_client(node)
+    s3.delete_object(Bucket="files", Key="key")
+    s3.delete_bucket(Bucket="files")
+    s3.create_bucket(Bucket="files")
+    revoked = restore(node, path).get("revoked", [])
+    assert (anonymous_status(node), [item["name"] for item in revoked]) == (403, ["files"])
+    assert get(node, "/files/key").body == b"secret"
+
+
+def test_a_single_node_knows_its_own_backup_without_a_common_bucket_or_user(own_cluster):
+    cluster = make(own_cluster, 0).start()
+    node, path = cluster.nodes[0], cluster.directory / "night.snap"
+    back_up_public_bucket(node, path)
+    backups.create(node, cluster.directory / "later.snap")
+    assert_a_recreated_bucket_stays_private(node, path)
+    # Now with the history that the restore began.
+    assert_a_recreated_bucket_stays_private(node, path)
+
+    make_client(reinstall(cluster).nodes[0]).create_bucket(Bucket="files")
+    for _ in range(20):
+        put(node, "/files/other", b"makes the log longer than the backup's")
+    assert "revoked" not in restore(node, path) and anonymous_status(node) == 200
+
+
+@pytest.mark.long
+def test_a_restored_single_node_takes_a_strangers_objects_but_not_its_rights(own_cluster):
+    cluster = make(own_cluster, 0)
+    node, key = cluster.nodes[0], cluster.directory / "master.key"
+    key.touch(0o600)
+    key.write_text(os.urandom(32).hex())
+    cluster.extra += f"encryption: {{master_key_file: '{key}'}}\n"
+    cluster.write_configuration(node, engine="local")
+    cluster.start()
+    for name in "one", "two":
+        s3, iam = make_client(node), make_client(node, service="iam")
+        iam.create_user(UserName=name)
+        iam.create_access_key(UserName=name)
+        s3.create_bucket(Bucket=name)
+        s3.put_object(Bucket=name, Key="sealed", Body=b"sealed", ServerSideEncryption="AES256")
+        backups.create(node, cluster.directory / f"{name}.snap")
+        reinstall(cluster)
+    assert "revoked" not in restore(node, cluster.directory / "one.snap")
+    assert "two" in [item["name"] for item in restore(node, cluster.directory / "two.snap")["revoked"]]
+    assert get(node, "/two/sealed").body == b"sealed"
+
+
+def test_a_cluster_knows_the_backup_that_it_was_restored_from(own_cluster):
+    cluster = make(own_cluster, 1).start()
+    node, path = cluster.nodes[0], cluster.directory / "night.snap"
+    back_up_public_bucket(node, path)
+    assert "revoked" not in restore(reinstall(cluster).nodes[0], path) and anonymous_status(node) == 200
+    assert_a_recreated_bucket_stays_private(node, path)
+
+
+def test_a_single_node_knows_its_own_backup_from_before_its_first_bucket(own_cluster):
+    cluster = make(own_cluster, 0).start()
+    node, path = cluster.nodes[0], cluster.directory / "night.snap"
+    iam = make_client(node, service="iam")
+    iam.create_user(UserName="dave")
+    backups.create(node, path)
+    backups.create(node, cluster.directory / "later.snap")
+    iam.delete_user(UserName="dave")
+    assert [item["name"] for item in restore(node, path).get("revoked", [])] == ["dave"]
+    assert "revoked" not in restore(reinstall(cluster).nodes[0], path)
+    assert make_client(node, service="iam").get_user(UserName="dave")
 
 
 @pytest.mark.long

@@ -5,14 +5,17 @@ package import MetadataState
 
 extension ExportedState {
     /// Amends the state so that it gives back no right that the running one has taken away. Blocks.
+    ///
+    /// - Parameter cluster: the running cluster's id; nil: a single node.
     package func keepAccess(
-        of running: EngineView, restoring file: OpenedBackup, isSameCluster: Bool, merger: (any AccessMerger)?
+        of running: EngineView, restoring file: OpenedBackup, cluster: UInt64?, merger: (any AccessMerger)?
     ) throws(BackupError) -> KeptAccess {
         let offered = try file.inheritedAccess(in: snapshot)
         let kept = try BackupError.reading(store.makeSnapshot()) { saved throws(MetadataReadError) in
-            try KeptAccess(
-                restoring: saved, offered, over: MetadataReader(running.snapshot, tier: .all), isSameCluster: isSameCluster,
-                merger: merger)
+            let current = MetadataReader(running.snapshot, tier: .all)
+            let isOwn = try file.mayPrecede(
+                current, at: running.applied.index, cluster: cluster, saved: saved, offered: offered)
+            return try KeptAccess(restoring: saved, offered, over: current, isSameCluster: isOwn, merger: merger)
         }
         if kept.amendments.isEmpty { return kept }
         try BackupError.records { () throws(MetadataStoreFailure) in

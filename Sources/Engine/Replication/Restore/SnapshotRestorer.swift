@@ -299,10 +299,8 @@ package final class SnapshotRestorer: Sendable {
     ) async throws(RestoreError) -> (KeptAccess, LogIndex) {
         let (version, cluster) = await target.standing()
         let (view, merger) = (try await runningView(), state.withLock { $0.merger })
-        // Single nodes have no id.
-        let isSameCluster = cluster != nil && file.header.cluster?.id == cluster
         let kept = try await blocking(threads) { () throws(BackupError) in
-            try saved.keepAccess(of: view, restoring: file, isSameCluster: isSameCluster, merger: merger)
+            try saved.keepAccess(of: view, restoring: file, cluster: cluster, merger: merger)
         }
         return (kept, version >= .safeDefaults ? max(LogIndex(1), target.entry(of: view)) : .zero)
     }
