@@ -19,14 +19,16 @@ extension ServerConfiguration {
                 root.list("mirrors") { section -> (name: Located<String>?, mirror: Mirror?) in
                     let name = section.required("name", .shortName("name", called: "a name"))
                     let bucket = section.required("bucket", bucketName)
-                    let prefix = section.optional("prefix", .text())?.value ?? ""
+                    let prefix = section.optional("prefix", .text())
+                    if let prefix { warnOfMistakes(in: prefix, reader) }
                     let server = OtherServer(reading: section, reader)
                     let toBucket = section.required("to_bucket", bucketName)
                     let copiesDeletions = section.value("copy_deletions", .truth, default: false).value
                     let concurrency = section.value("concurrency", .integer(2...64), default: 16).value
                     guard let name, let bucket, let server, let toBucket else { return (name, nil) }
                     let mirror = Mirror(
-                        name: name.value, bucket: bucket.value, prefix: prefix, server: server, toBucket: toBucket.value,
+                        name: name.value, bucket: bucket.value, prefix: prefix?.value ?? "", server: server,
+                        toBucket: toBucket.value,
                         copiesDeletions: copiesDeletions, concurrency: concurrency)
                     return (name, mirror)
                 }?.elements ?? []
@@ -40,6 +42,17 @@ extension ServerConfiguration {
                 mirrors.append(mirror)
             }
             return mirrors
+        }
+
+        /// Keys may have these characters, but few do, and the mirror would quietly copy nothing.
+        private static func warnOfMistakes(in prefix: Located<String>, _ reader: ConfigurationReader) {
+            if prefix.value.utf8.first == UInt8(ascii: "/") {
+                reader.report(.warning, about: prefix, "matches only keys that begin with a slash, which is unusual; remove it")
+            }
+            if prefix.value.utf8.contains(UInt8(ascii: "*")) {
+                reader.report(
+                    .warning, about: prefix, "has no wildcards, so it matches only keys with a literal '*'; remove it")
+            }
         }
 
         private func sharesKeys(with other: Mirror) -> Bool {
