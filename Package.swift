@@ -236,8 +236,9 @@ let package = Package(
         module(
             "Sources/Programs/SnapshotLocations",
             [
-                "Addresses", "Backup", "Engines", "FileAccess", "KeyManagement", "KeyValueStore", "MetadataState", "S3Requests",
-                "ServerSettings", "Telemetry", "TextFormats", "ArgumentParser", "Crypto", "NIOCore",
+                "Addresses", "Backup", "ConnectionFailures", "Engines", "FileAccess", "KeyManagement", "KeyValueStore",
+                "MetadataState", "S3Requests", "ServerSettings", "Telemetry", "TextFormats", "ArgumentParser", "Crypto",
+                "NIOCore",
             ]),
         program(
             "Sources/Programs/rustfs-admin",

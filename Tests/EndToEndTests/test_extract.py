@@ -12,6 +12,7 @@ import pytest
 from releases import ARCHIVES, has_differentials
 from releases.contents import describe_bucket
 from support.admin import ADMIN_BINARY, rustfs_admin
+from support.certificates import Certificate
 from support.clients import error_of, make_client, raw
 from support.cluster import ENVIRONMENT, wait_until
 from support.outside import place, stores_section
@@ -319,6 +320,23 @@ def test_one_file_goes_to_a_new_relative_directory_and_mistakes_get_a_hint(site,
     assert files(tmp_path / out) == saved and "brought back" in said and said.count("WHAT") == 1
 
 
+def test_options_that_would_be_misread_are_refused(tmp_path, monkeypatch):
+    def refusal(command, *options):
+        done = rustfs_admin("metadata", "snapshot", command, "--from", "absent.snap", "--bucket", "photos", *options,
+                            environment={"RUSTFS_ADMIN_ENDPOINT": "http://127.0.0.1:26500"})
+        assert done.code == 64, done
+        return done.err
+
+    monkeypatch.chdir(tmp_path)
+    for options in ("--key", "a", "--key", "b"), ("--prefix", "a", "--prefix=b"), ("--bucket", "other"):
+        assert f"{options[0]} can be given only once" in refusal("list", *options)
+        assert f"{options[0]} can be given only once" in refusal("extract", "--to-dir", "out", *options)
+    for option in "--to-dir", "--to-bucket":
+        assert "only once" in refusal("extract", option, "one", option, "two")
+    assert "use --to-bucket" in refusal("extract", "--to-dir", "s3://photos/x", "--yes")
+    assert "Keys keep their names" in refusal("extract", "--key", "a", "--to-bucket", "photos/restored")
+
+
 def test_no_key_leaves_the_directory(site, tmp_path):
     good = {"both/inner": b"inner", "plain": os.urandom(LARGE), "edited": b"saved", "line\nbreak": b"break"}
     bad = ["../up", "/absolute", "a/../../up", "n" * 256, "both", "linked/through", "link"]
@@ -390,6 +408,18 @@ def test_a_differential_backup_in_s3_is_read_only_where_needed(workspace, outsid
         assert "not the base" in site.extract(*choice, "--base", differential, code=1)[1]
         site.extract(differential, *choice[1:], "--base", full)
         assert files(tmp_path) == site.objects("many")
+
+
+def test_a_wrong_server_or_authority_gets_advice(make_outside, tmp_path):
+    authority = Certificate(tmp_path, "private")
+    certificate = authority.issue()
+    far = make_outside(tls=(certificate.file, certificate.key_file))
+    variables = {"AWS_ENDPOINT_URL_S3": far.url, "AWS_ACCESS_KEY_ID": far.access_key, "AWS_SECRET_ACCESS_KEY": far.secret_key}
+    for command in "list", "inspect":
+        arguments = "metadata", "snapshot", command, "--from", "s3://no-such-backups/night.snap"
+        assert "AWS_CA_BUNDLE or --s3-ca-cert" in rustfs_admin(*arguments, environment=variables).err
+        said = rustfs_admin(*arguments, "--s3-ca-cert", authority.file, environment=variables).err
+        assert "NoSuchBucket" in said and "--s3-endpoint" in said and "create the bucket" not in said
 
 
 def test_another_node_takes_encrypted_objects_only_with_their_key(site, workspace, tmp_path):

@@ -60,9 +60,7 @@ package struct BrowsingOptions: ParsableArguments, Sendable {
             }
             let file = try await s3.file(bucket: bucket, key: key)
             let byteCount: UInt64
-            do { byteCount = try await file.byteCount() } catch {
-                throw TransferError(.unreadable, "\(location) cannot be read: \(file.explain(error))")
-            }
+            do { byteCount = try await file.byteCount() } catch { throw file.unreadable("\(location)", error) }
             return try await RangedBackup("\(location)", byteCount: byteCount) { range in
                 let stream = try await file.download(range)
                 return { try await stream.next().map { Array(buffer: $0) } }

@@ -84,6 +84,6 @@ struct ObjectOutput: SnapshotOutput {
     }
 
     private static func failure(_ error: any Error, _ file: S3File, _ name: String) -> TransferError {
-        TransferError(.unwritable, "\(name) cannot be written: \(file.explain(error))")
+        TransferError(.unwritable, "\(name) cannot be written: \(file.advise(on: error))")
     }
 }

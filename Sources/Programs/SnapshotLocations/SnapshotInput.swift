@@ -101,7 +101,7 @@ package struct SnapshotInput: Sendable {
                 let (stream, byteCount) = try await file.download()
                 let feed: BackupFeed = { try await stream.next().map { Array(buffer: $0) } }
                 return (feed, byteCount)
-            } catch { throw TransferError(.unreadable, "\(name) cannot be read: \(file.explain(error))") }
+            } catch { throw file.unreadable(name, error) }
         }
         let feed: BackupFeed = { try await descriptor.read() }
         return (feed, descriptor.byteCount)

@@ -86,9 +86,9 @@ struct BucketArgument: ExpressibleByArgument {
     }
 
     /// The name, for a command that takes no prefix. It needs no escaping in a URL.
-    func whole() throws(AdminFailure) -> String {
+    func whole(because reason: String = "This command applies to a whole bucket") throws(AdminFailure) -> String {
         try refuseCredentials()
-        guard ownPrefix.isEmpty else { throw .usage("This command applies to a whole bucket: remove '/\(ownPrefix)'.") }
+        guard ownPrefix.isEmpty else { throw .usage("\(reason): remove '/\(ownPrefix)'.") }
         guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }) else {
             throw .usage("'\(name)' is not a bucket name.")
         }

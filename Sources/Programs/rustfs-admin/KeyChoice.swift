@@ -14,6 +14,16 @@ struct KeyChoice: ParsableArguments {
     @Flag(help: "Include noncurrent versions and delete markers.")
     var allVersions = false
 
+    /// The parser keeps only the last value of an option, so the command would report success for a part of what was asked.
+    /// It takes a value that begins with a dash only after `=`, so no value is mistaken for an option here.
+    func validate() throws {
+        let names = CommandLine.arguments.map { String($0.prefix { $0 != "=" }) }.map { $0 == "--path" ? "--from" : $0 }
+        for option in ["--from", "--base", "--bucket", "--prefix", "--key", "--to-bucket", "--to-dir", "--account"]
+        where names.count(where: { $0 == option }) > 1 {
+            throw ValidationError("\(option) can be given only once. Run the command once for each.")
+        }
+    }
+
     /// Checks the arguments, before a backup is read.
     func selection(in bucket: BucketArgument) throws(AdminFailure) -> KeySelection {
         let prefix = try bucket.prefix(or: prefix)

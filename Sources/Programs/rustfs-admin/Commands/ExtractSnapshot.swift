@@ -57,6 +57,9 @@ struct ExtractSnapshot: AsyncParsableCommand {
             throw ValidationError("Specify either --to-bucket or --to-dir.")
         }
         if account != nil, toBucket == nil { throw ValidationError("--account needs --to-bucket.") }
+        if let toDir, toDir.lowercased().hasPrefix("s3:") || toDir.contains("://") {
+            throw ValidationError("--to-dir takes a local directory. To copy into a bucket of the cluster, use --to-bucket.")
+        }
     }
 
     func run() async throws {
@@ -68,7 +71,8 @@ struct ExtractSnapshot: AsyncParsableCommand {
     }
 
     private func extract() async throws -> ExtractionReport {
-        let (selection, target, client) = (try choice.selection(in: bucket), try toBucket?.whole(), try connection.client())
+        let target = try toBucket?.whole(because: "Keys keep their names, so --to-bucket takes only a bucket")
+        let (selection, client) = (try choice.selection(in: bucket), try connection.client())
         let trial = try keys.makeTrial(KeyOptions.configuration(in: config), token: client.token)
         let node = ExtractionConnection(client)
         return try await interruptible(seconds: connection.timeout) {
