@@ -191,7 +191,8 @@ def test_the_target_keeps_its_owner_its_encryption_and_its_rules(site):
     s3, saved = site.s3, site.fill("origin", {"small": b"small", "large": os.urandom(LARGE)})
     saved["parts"] = site.upload("origin", "parts", {1: os.urandom(PART), 3: b"end"})
     s3.put_bucket_lifecycle_configuration(Bucket="origin", LifecycleConfiguration={"Rules": [
-        {"ID": "past", "Status": "Enabled", "Filter": {"Prefix": "none/"}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+        {"ID": "past", "Status": "Enabled", "Filter": {"Prefix": "none/"}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}},
+        {"ID": "later", "Status": "Enabled", "Filter": {"Prefix": "small"}, "Expiration": {"Days": 9}}]})
     s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     s3.put_object(Bucket="locked", Key="held", Body=b"held", ObjectLockLegalHoldStatus="ON")
     assert rustfs_admin("quota", "set", "--bucket", "locked", "--objects", "7", environment=site.environment).code == 0
@@ -211,10 +212,10 @@ def test_the_target_keeps_its_owner_its_encryption_and_its_rules(site):
     assert site.objects("sealed") == saved
     assert {s3.head_object(Bucket="sealed", Key=key)["ServerSideEncryption"] for key in saved} == {"aws:kms"}
 
-    site.extract(path, "origin", "--key", "small", "--to-bucket", "ruled", "--yes")
+    site.extract(path, "origin", "--to-bucket", "ruled", "--yes")
     assert s3.get_bucket_lifecycle_configuration(Bucket="ruled")["Rules"][0]["Status"] == "Disabled"
-    old, new = (s3.list_objects_v2(Bucket=each, Prefix="small")["Contents"][0]["LastModified"] for each in ("origin", "ruled"))
-    assert old < new
+    old, new = ({each["Key"]: each["LastModified"] for each in s3.list_objects_v2(Bucket=name)["Contents"]} for name in ("origin", "ruled"))
+    assert old["small"] < new["small"] and old["large"] == new["large"]
 
     site.extract(path, "locked", "--to-bucket", "locked-too", "--yes")
     assert s3.head_object(Bucket="locked-too", Key="held")["ObjectLockLegalHoldStatus"] == "ON"
@@ -231,7 +232,7 @@ def test_only_its_own_copies_count_as_an_interrupted_extraction(site):
 
     site.write_histories("ageing", {})
     site.s3.put_bucket_lifecycle_configuration(Bucket="ageing", LifecycleConfiguration={"Rules": [
-        {"ID": "old", "Status": "Enabled", "Filter": {"Prefix": "none/"}, "Expiration": {"Days": 9}}]})
+        {"ID": "old", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 9}}]})
     for bucket in "resumed", "ageing":
         command = "extract", "--from", path, "--bucket", "flags", "--to-bucket", bucket, "--all-versions", "--yes"
         assert "stays behind its delete marker" in site.run(*command).out

@@ -51,7 +51,7 @@ package struct TargetKey: Codable, Sendable {
     /// Of the newest version.
     package var newestId: String?
     package var newestMilliseconds: UInt64?
-    /// The bucket has lifecycle rules, so copies do not keep the times of their originals.
+    /// A lifecycle rule can expire the key, so copies do not keep the times of their originals.
     package var renewsTimes = false
     /// Of the current object, or 0 if there is none.
     package var revision: UInt64 = 0

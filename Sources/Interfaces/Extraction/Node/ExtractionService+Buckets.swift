@@ -43,7 +43,8 @@ extension ExtractionService {
     }
 
     private static let lifecycleRemark =
-        "The bucket's lifecycle rules apply to the copies too. They get new modification times, so their days begin anew."
+        "The bucket's lifecycle rules apply to the copies too. Those that can expire get new modification times, so their days "
+        + "begin anew, and a mirror sends them like any new write."
 
     private func owner(_ chosen: String?, otherwise saved: Owner, isNew: Bool) throws -> Owner {
         let id = chosen ?? saved.canonicalID

@@ -72,10 +72,13 @@ package struct ExtractionService: Sendable {
         let keys = try request.keys.map { try ObjectKey([UInt8]($0)) }
         return try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
             guard let bucket = try reader.bucket(named: request.bucket) else { return keys.map { _ in TargetKey() } }
+            let rules = try? LifecycleConfiguration(document: reader.metadata.documents(of: bucket)[.lifecycle])
             var (found, versionCount) = ([TargetKey](), 0)
             for key in keys where versionCount < TargetKey.versionCountMax {
-                found.append(try TargetKey(key, in: bucket, allVersions: request.allVersions, reader.metadata))
-                versionCount += found[found.count - 1].fingerprints.count
+                var target = try TargetKey(key, in: bucket, allVersions: request.allVersions, reader.metadata)
+                target.renewsTimes = rules?.renewsTime(of: key) == true
+                found.append(target)
+                versionCount += target.fingerprints.count
             }
             return found
         }
@@ -131,7 +134,7 @@ extension TargetKey {
                 of: bucket, after: marker, countMax: allVersions ? 1000 : 1, in: reader)
             if marker == nil, let newest = page.versions.first {
                 (newestId, revision) = (newest.versionID.text, newest.isDeleteMarker ? 0 : newest.revision)
-                (newestMilliseconds, renewsTimes) = (newest.object.lastModifiedMilliseconds, bucket.controls.hasLifecycle)
+                newestMilliseconds = newest.object.lastModifiedMilliseconds
             }
             fingerprints += page.infos.map(PlannedVersion.fingerprint)
             marker = page.next
