@@ -107,8 +107,10 @@ class Mirror:
             status = self.status()
             reasons = {entry["key"]: entry["reason"] for entry in status["skipped"]}
             is_idle = status["state"] == "following" and not status["lag_ms"]
-            is_named = reasons.keys() == skipped.keys() and all(part in reasons[key] for key, part in skipped.items())
-            return is_idle and is_named and status["skipped_count"] == len(skipped)
+            # The mirror learns that MinIO hides a key only when it lists that key.
+            named = {key for key, reason in reasons.items() if "MinIO hides" not in reason}
+            is_named = named == skipped.keys() and all(part in reasons[key] for key, part in skipped.items())
+            return is_idle and is_named and status["skipped_count"] == len(reasons)
 
         # MinIO does not list `a/b` beside `a`.
         look = look or (lambda: self.theirs(unlisted=wanted))
@@ -233,10 +235,11 @@ def test_odd_keys_keep_their_names_or_are_named_as_skipped(mirror, has_versions)
             mirror.start()
         mirror.expect(mirror.ours(without=refused), dict.fromkeys(refused, ""))
     mirror.expect_nothing_more()
+    assert ("a/b" in [each["key"] for each in mirror.status()["skipped"]]) == (mirror.kind == "minio")
     mirror.start(copy_deletions=True)
     for key in ("a", "/alone", "folder/", "a+b", "\u00e9"):
         mirror.s3.delete_object(Bucket=BUCKET, Key=key)
-    mirror.expect(mirror.ours(without=refused), {key: "" for key in refused if key != "/alone"})
+    mirror.expect(mirror.ours(without=refused), {key: "" for key in refused if has_versions or key != "/alone"})
 
 
 def test_only_the_prefix_is_copied_and_deletions_only_on_request(mirror):
