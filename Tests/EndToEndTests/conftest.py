@@ -23,6 +23,7 @@ import support.cluster
 from support import post_mortem, shared_ceph
 from support.clients import make_client
 from support.cluster import ENVIRONMENT, Cluster
+from support.mirrors import Copy
 from support.outside import OutsideBucket
 from support.server import Server, write_configuration
 from support.sites import Sites
@@ -221,3 +222,23 @@ def empty_bucket(client, name):
             continue
         for entry in entries:
             client.delete_object(Bucket=name, **entry)
+
+
+@pytest.fixture(scope="module")
+def mirror_target(workspace):
+    server = Server(workspace / f"target-{next(_names)}", write_configuration(workspace / "target.yaml")).start()
+    yield server
+    server.kill()
+
+
+@pytest.fixture
+def make_copy(mirror_target):
+    """Makes buckets for mirrors to copy into."""
+    with contextlib.ExitStack() as made:
+
+        def make(**options):
+            copy = Copy(mirror_target, f"copy-{os.urandom(4).hex()}", **options)
+            made.callback(copy.proxy.close)
+            return copy
+
+        yield make

@@ -1,148 +1,18 @@
 """Mirrors into a second server of ours, behind a proxy that fails on command."""
 
 import contextlib
-import email.utils
 import json
 import os
 import signal
-from datetime import timedelta
 
 import pytest
-from support import backups
-from support.admin import rustfs_admin
 from support.certificates import Certificate
 from support.clients import make_client
 from support.cluster import wait_until
 from support.keyring import encryption_section
-from support.server import Server, freeze, write_configuration
-from support.store_proxy import Handler, StoreProxy
-
-
-class Disguise(Handler):
-    """Makes our server pass for another maker's, to which a mirror sends no conditions."""
-
-    def answer(self, status, headers, body, is_cut=False):
-        kept = [(name, value) for name, value in headers if name.lower() != "server" and "rustfs" not in name.lower()]
-        super().answer(status, kept, body, is_cut)
-
-    def forward(self):
-        """Gives one of the proxy's `lies`, each once, in place of the server's answer."""
-        for lie in getattr(self.server, "lies", []):
-            method, part, status, body = lie
-            if self.command == method and part in self.path:
-                self.server.lies.remove(lie)
-                self.rfile.read(int(self.headers.get("Content-Length", 0)))
-                return self.answer(status, [], body.encode())
-        return super().forward()
-
-    do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
-
-
-class SlowClock(Disguise):
-    """Its clock is ten minutes behind."""
-
-    def answer(self, status, headers, body, is_cut=False):
-        def earlier(date):
-            return email.utils.format_datetime(email.utils.parsedate_to_datetime(date) - timedelta(minutes=10), usegmt=True)
-
-        dated = [(name, earlier(value) if name.lower() in ("date", "last-modified") else value) for name, value in headers]
-        super().answer(status, dated, body, is_cut)
-
-
-@pytest.fixture(scope="module")
-def other(workspace):
-    server = Server(workspace / "other", write_configuration(workspace / "other.yaml")).start()
-    yield server
-    server.kill()
-
-
-class Copy:
-    """A new bucket at the other server."""
-
-    def __init__(self, server, name, tls=None, is_foreign=True):
-        self.s3, self.name = make_client(server), name
-        self.s3.create_bucket(Bucket=name)
-        self.proxy = StoreProxy(server.address, tls)
-        if is_foreign:
-            self.proxy.RequestHandlerClass = Disguise
-
-    def section(self, **more):
-        mirror = {"name": "away", "bucket": "files", "url": self.proxy.url, "to_bucket": self.name}
-        return f"mirrors: {json.dumps([{**mirror, 'access_key': 'rustfsadmin', 'secret_key': 'rustfsadmin', **more}])}\n"
-
-    def objects(self):
-        return contents(self.s3, self.name)
-
-    def wait_for(self, wanted):
-        wait_until(lambda: self.objects() == wanted, 60, lambda: {key: body[:20] for key, body in self.objects().items()})
-
-
-@pytest.fixture
-def make_copy(other):
-    with contextlib.ExitStack() as made:
-
-        def make(**options):
-            copy = Copy(other, f"copy-{os.urandom(4).hex()}", **options)
-            made.callback(copy.proxy.close)
-            return copy
-
-        yield make
-
-
-def contents(s3, bucket):
-    found = {}
-    for entry in s3.list_objects_v2(Bucket=bucket).get("Contents", []):
-        with contextlib.suppress(s3.exceptions.NoSuchKey):
-            found[entry["Key"]] = s3.get_object(Bucket=bucket, Key=entry["Key"])["Body"].read()
-    return found
-
-
-def history(s3, bucket, key):
-    """The bodies of a key's versions, oldest first, and whether the key is deleted."""
-    listed = s3.list_object_versions(Bucket=bucket, Prefix=key)
-    versions = [entry["VersionId"] for entry in reversed(listed.get("Versions", []))]
-    bodies = [s3.get_object(Bucket=bucket, Key=key, VersionId=version)["Body"].read() for version in versions]
-    return bodies, any(marker["IsLatest"] for marker in listed.get("DeleteMarkers", []))
-
-
-def start(own_cluster, extra="", count=1, **options):
-    cluster = own_cluster(count, extra=extra, **options).start()
-    s3 = make_client(cluster.nodes[0])
-    s3.create_bucket(Bucket="files")
-    return cluster, s3
-
-
-def restart(cluster, extra):
-    cluster.extra = extra
-    for node in cluster.nodes:
-        node.stop()
-        cluster.write_configuration(node)
-    cluster.start()
-
-
-def put(s3, objects, **options):
-    for key, body in objects.items():
-        s3.put_object(Bucket="files", Key=key, Body=body, **options)
-    return objects
-
-
-def status(cluster):
-    run = rustfs_admin("mirror", "status", "away", "--output", "json", node=cluster.wait_for_leader())
-    assert run.code == 0, run
-    return run.document["mirrors"][0]
-
-
-def settle(cluster):
-    """Waits until the mirror has nothing left to do, and returns its status."""
-    def settled():
-        found = status(cluster)
-        return found["state"] == "following" and not found["lag_ms"] and found
-
-    return wait_until(settled, 60, lambda: status(cluster))
-
-
-def enable_versions(s3, bucket):
-    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+from support.mirrors import Disguise, enable_versions, history, put, restart, settle, start, status
+from support.server import freeze
+from support.store_proxy import StoreProxy
 
 
 def test_a_mirror_copies_what_exists_and_what_follows_and_deletes_nothing(own_cluster, make_copy):
@@ -222,72 +92,6 @@ def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
     copy.wait_for({"k": b"new"})
 
 
-def restore(cluster, path):
-    run = rustfs_admin("metadata", "snapshot", "restore", "--path", path, "--yes", node=cluster.nodes[0])
-    assert run.code == 0, run
-
-
-@pytest.mark.parametrize("handler", [SlowClock, pytest.param(Disguise, marks=pytest.mark.long)])
-def test_a_restore_or_a_new_cluster_destroys_nothing_at_the_target(own_cluster, make_copy, tmp_path, handler):
-    copy = make_copy()
-    copy.proxy.RequestHandlerClass = handler
-    section = copy.section(copy_deletions=True)
-    cluster, s3 = start(own_cluster, section)
-    enable_versions(s3, "files")
-    put(s3, {"kept": b"1", "changed": b"old", "deleted": b"back", "revived": b"first"}, Metadata={"era": "old"})
-    s3.delete_object(Bucket="files", Key="revived")
-    backups.create(cluster.nodes[0], tmp_path / "night.snap")
-    newer = put(s3, {"kept": b"1", "changed": b"new", "later": b"later", "revived": b"second"}, Metadata={"era": "new"})
-    s3.delete_object(Bucket="files", Key="deleted")
-    copy.wait_for(newer)
-    settle(cluster)
-
-    restore(cluster, tmp_path / "night.snap")
-    copy.wait_for(newer | {"deleted": b"back"})
-    assert [each["key"] for each in settle(cluster)["skipped"]] == ["changed"]
-    assert copy.objects() == newer | {"deleted": b"back"}
-    assert copy.s3.head_object(Bucket=copy.name, Key="kept")["Metadata"] == {"era": "old"}
-    wanted = newer | {"deleted": b"back"} | put(s3, {"changed": b"written again"})
-    copy.wait_for(wanted)
-    assert settle(cluster)["skipped"] == []
-
-    cluster.close()
-    cluster, s3 = start(own_cluster, section)
-    wanted |= put(s3, {"first": b"of the new cluster"})
-    copy.wait_for(wanted)
-    settle(cluster)
-    assert copy.objects() == wanted
-
-
-def test_a_restore_is_noticed_although_nothing_was_written_since_the_last(own_cluster, make_copy, tmp_path):
-    copy = make_copy()
-    cluster, s3 = start(own_cluster)
-    backups.create(cluster.nodes[0], tmp_path / "empty.snap")
-    wanted = put(s3, {"k": b"only in the second backup"})
-    backups.create(cluster.nodes[0], tmp_path / "full.snap")
-    restore(cluster, tmp_path / "empty.snap")
-    restart(cluster, copy.section())
-    settle(cluster)
-    restore(cluster, tmp_path / "full.snap")
-    copy.wait_for(wanted)
-
-
-def test_deleting_the_newest_version_does_not_roll_the_copy_back(own_cluster, make_copy):
-    copy = make_copy()
-    cluster, s3 = start(own_cluster, copy.section())
-    enable_versions(s3, "files")
-    copy.wait_for(put(s3, {"k": b"older"}))
-    newest = s3.put_object(Bucket="files", Key="k", Body=b"newest")["VersionId"]
-    copy.wait_for({"k": b"newest"})
-    restart(cluster, cluster.extra)
-    s3.delete_object(Bucket="files", Key="k", VersionId=newest)
-    wanted = {"k": b"newest"} | put(s3, {"after": b"x"})
-    copy.wait_for(wanted)
-    restart(cluster, cluster.extra)
-    assert [each["key"] for each in settle(cluster)["skipped"]] == ["k"]
-    assert copy.objects() == wanted
-
-
 @pytest.mark.parametrize("lie", [
     ("PUT", "/k", 400, "<Error><Code>InvalidArgument</Code></Error>"),
     ("GET", "versioning", 200, "<VersioningConfiguration/>"),
@@ -318,6 +122,18 @@ def test_a_mirror_that_may_not_write_is_failing(own_cluster, make_copy):
         wait_until(lambda: status(cluster).get("last_comparison_age_ms") is not None, 60, "a comparison")
         found = status(cluster)
         assert found["state"] == "failing" and "writing an object is refused" in json.dumps(found)
+
+
+def test_an_object_arrives_when_its_delete_marker_is_removed(own_cluster, make_copy):
+    copy = make_copy()
+    cluster, s3 = start(own_cluster)
+    enable_versions(s3, "files")
+    wanted = put(s3, {"k": b"hidden"})
+    marker = s3.delete_object(Bucket="files", Key="k")["VersionId"]
+    restart(cluster, copy.section())
+    settle(cluster)
+    s3.delete_object(Bucket="files", Key="k", VersionId=marker)
+    copy.wait_for(wanted)
 
 
 def test_the_deletions_of_a_bucket_that_is_gone_are_copied(own_cluster, make_copy):

@@ -22,6 +22,16 @@ struct MirrorStateTests {
         return state
     }
 
+    @Test("Only an unbroken pass shows that the target keeps no newer object of a key")
+    func held() throws {
+        var state = try following()
+        state.settle(key(1), obstacle: "newer", isHeld: true, now: 3)
+        state.settle(key(2), obstacle: "tags", now: 3)
+        #expect((1...3).map { state.isHeld(key($0)) } == [true, false, false])
+        state.note(.began, now: 4)
+        #expect((1...3).map { state.isHeld(key($0)) } == [true, nil, nil])
+    }
+
     @Test("A pass runs at the start and once more soon after, after a day, and when the clock was set far back")
     func schedule() throws {
         var state = MirrorState()

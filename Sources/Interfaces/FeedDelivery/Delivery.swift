@@ -34,7 +34,8 @@ struct Delivery<Target: FeedConsumer> {
         // With it, all that the node before has written is here.
         let feed = try await engine.listChanges(
             ListChanges(after: nil, maxChanges: target.canCatchUp ? 0 : 1, read: .linearizable))
-        let saved = try await SavedProgress(of: target.workerName, history: feed.history, start: feed.beginning, engine)
+        let saved = try await SavedProgress(
+            of: target.workerName, history: target.cursorID(of: feed.history), start: feed.beginning, engine)
         (self.target, self.engine, self.context) = (target, engine, context)
         self.saved = saved
         history = feed.history
@@ -179,7 +180,9 @@ struct Delivery<Target: FeedConsumer> {
 
     private mutating func save() async {
         savedAt = context.clock.now
-        let (progress, history, engine) = (queue.progress(since: saved.progress.position), self.history, self.engine)
+        let (progress, history, engine) = (
+            queue.progress(since: saved.progress.position), target.cursorID(of: self.history), self.engine
+        )
         // If it fails, it is tried again. Until then a change of the leader repeats more.
         do throws(EngineError) { try await saved.save(progress, history: history, engine) } catch { return }
         saveDelay = nil
@@ -199,6 +202,11 @@ private enum DeliverySignal: Sendable {
     /// To the message with this number.
     case answer(Int)
     case tick
+}
+
+extension FeedConsumer {
+    /// After a promotion, the target may know later changes than the feed has. One that can catch up is not told the last ones again.
+    fileprivate func cursorID(of history: UInt64) -> UInt64 { canCatchUp ? history : ChangeHistory.root(of: history) }
 }
 
 extension ListChangesPage {

@@ -37,7 +37,7 @@ struct SavedProgress {
     }
 
     private func name(_ history: UInt64, lane: UInt64? = nil) -> String {
-        prefix + ChangeHistory.root(of: history).hexadecimal + (lane.map { "/" + $0.hexadecimal } ?? "")
+        prefix + history.hexadecimal + (lane.map { "/" + $0.hexadecimal } ?? "")
     }
 
     /// The order of the writes loses no event, after whichever of them this ends.

@@ -29,7 +29,3 @@ package struct MigrationEndpoint: Sendable {
         }
     }
 }
-
-extension MigrationError {
-    static let wrongRegionCodes = ["AuthorizationHeaderMalformed", "InvalidRegion"]
-}

@@ -25,12 +25,13 @@ extension Mirror {
                 }
                 return .idle
             }
+            let stateID = engine.stateID
             do {
-                try await run(pass, &mark, context)
+                try await run(pass, &mark, in: stateID, context)
                 return .idle
             } catch {
                 state.withLock { $0.abandonPass() }
-                report(error, to: context)
+                if engine.stateID == stateID { report(error, to: context) }
                 return .retry
             }
         }
@@ -47,7 +48,10 @@ extension Mirror {
         if !wasFailing { logger.warning("A mirror is failing; it will retry", metadata: ["mirror": "\(settings.name)"]) }
     }
 
-    private func run(_ pass: MirrorState.Pass, _ kept: inout MirrorMark?, _ context: WorkerContext) async throws {
+    /// A restore ends it, because the mark and the floor say nothing about another state.
+    private func run(_ pass: MirrorState.Pass, _ kept: inout MirrorMark?, in stateID: UInt64, _ context: WorkerContext)
+        async throws
+    {
         let mark = try await MirrorMark(of: settings, engine)
         let settled = [mark.saved, mark.name == kept?.name ? pass.mark : nil].compactMap { $0 }.max()
             .map { $0 - min($0, Self.recentMicroseconds) }
@@ -56,17 +60,19 @@ extension Mirror {
         var pairs = try await KeyPairs(self)
         let found = Mutex((extraCount: UInt64(0), hasFailed: false))
         try await inParallel(max(1, settings.concurrency / 2)) {
-            try await outlastingOutages(context) { try await pairs.next() }
+            let pair = try await outlastingOutages(context) { try await pairs.next() }
+            guard engine.stateID == stateID else { throw EngineError.superseded }
+            return pair
         } work: { [self] pair in
             do {
                 if try await outlastingOutages(
-                    context, { try await compare(pair, settled: settled, floor: mark.floor, context) })
+                    context, { try await compare(pair, settled: settled, floor: mark.floor, in: stateID, context) })
                 {
                     found.withLock { $0.extraCount += 1 }
                 }
                 state.withLock { $0.passAdvances() }
                 context.succeed()
-            } catch  where context.isActive {
+            } catch  where context.isActive && engine.stateID == stateID {
                 // One key must not hold up the others.
                 let revision = pair.ours.lazy.map(\.revision).filter { $0 > settled ?? 0 }.min()
                 state.withLock { $0.settle(pair.sides.key, obstacle: Self.text(of: error), hiddenFrom: revision, now: now) }
@@ -84,7 +90,8 @@ extension Mirror {
     }
 
     /// - Returns: whether only the target has an object of this key.
-    private func compare(_ pair: KeyPairs.Pair, settled: UInt64?, floor: UInt64, _ context: WorkerContext) async throws -> Bool
+    private func compare(_ pair: KeyPairs.Pair, settled: UInt64?, floor: UInt64, in stateID: UInt64, _ context: WorkerContext)
+        async throws -> Bool
     {
         let key = pair.sides.key
         if !pair.ours.isEmpty {
@@ -93,7 +100,7 @@ extension Mirror {
             let cause = KeyCause.comparison(.init(isSettled: isSettled, isListed: !pair.theirs.isEmpty, floor: floor))
             if isSettled, pair.looksCopied(copyable) {
                 state.withLock { $0.settle(key, obstacle: obstacle, now: now) }
-            } else if try await update(key, for: cause, index: nil, progress: context.advance),
+            } else if try await update(key, for: cause, in: stateID, index: nil, progress: context.advance),
                 state.withLock({ $0.obstacle(of: key) }) == nil
             {
                 state.withLock { $0.passIsBehind(now: now) }
@@ -108,6 +115,7 @@ extension Mirror {
         while true {
             guard context.isActive else { throw CancellationError() }
             do { return try await body() } catch {
+                if error as? EngineError == .superseded { throw error }
                 report(error, to: context)
                 if (error as? MigrationError)?.isTransient != true, (error as? MigrationError)?.status != 412 { throw error }
                 let probe = S3Client.Request(method: .HEAD, bucket: settings.toBucket)

@@ -72,12 +72,14 @@ package final class Mirror: Sendable {
     }
 
     /// Brings the key's copy up to date.
-    /// - Parameter index: of the change that calls for it; nil: none does.
+    /// - Parameters:
+    ///   - stateID: of the state that the cause is about. Nothing is written once a restore has replaced that.
+    ///   - index: of the change that calls for it; nil: none does.
     /// - Returns: whether the target lacked something.
     @discardableResult
-    func update(_ key: ObjectKey, for cause: KeyCause, index: UInt64?, progress: @escaping @Sendable () -> Void = {})
-        async throws -> Bool
-    {
+    func update(
+        _ key: ObjectKey, for cause: KeyCause, in stateID: UInt64, index: UInt64?, progress: @escaping @Sendable () -> Void = {}
+    ) async throws -> Bool {
         let copiedIndex = await turns.begin(key)
         do {
             // An earlier turn has seen this change already.
@@ -86,7 +88,7 @@ package final class Mirror: Sendable {
                 return false
             }
             let seenIndex = try await engine.index(of: .eventual)
-            let plan = try await write(key, for: cause, progress: progress)
+            let plan = try await write(key, for: cause, in: stateID, progress: progress)
             // A change that is still to come may show that what was held back is a new write after all.
             await turns.end(key, copiedIndex: plan.isHeld ? nil : seenIndex)
             return !plan.steps.isEmpty
@@ -96,17 +98,22 @@ package final class Mirror: Sendable {
         }
     }
 
-    private func write(_ key: ObjectKey, for cause: KeyCause, progress: @escaping @Sendable () -> Void) async throws -> KeyPlan
+    private func write(_ key: ObjectKey, for cause: KeyCause, in stateID: UInt64, progress: @escaping @Sendable () -> Void)
+        async throws -> KeyPlan
     {
         let sides = try await sides(of: key)
-        let start = (time: ContinuousClock.now, stateID: engine.stateID)
+        let start = (time: ContinuousClock.now, stateID: stateID)
         let plan = try await sides.plan(for: cause)
         do {
-            let refusal = try await sides.perform(plan, progress: progress) { [engine] in engine.isInCharge }
+            let refusal = try await sides.perform(plan, progress: progress) { [engine] in
+                engine.isInCharge && engine.stateID == stateID
+            }
             // Any listing shows an object that is missing altogether.
-            let isHidden = refusal != nil && (cause.comparison == nil || plan.difference != .missing)
+            let isHidden = plan.hidesHold || refusal != nil && (cause.comparison == nil || plan.difference != .missing)
             state.withLock {
-                $0.settle(key, obstacle: refusal ?? plan.obstacle, hiddenFrom: isHidden ? plan.revision : nil, now: now)
+                $0.settle(
+                    key, obstacle: refusal ?? plan.obstacle, hiddenFrom: isHidden ? plan.revision : nil, isHeld: plan.isHeld,
+                    now: now)
             }
         } catch {
             if (error as? MigrationError)?.isTransient == true { state.withLock { $0.doubt(now: now) } }
@@ -128,11 +135,10 @@ package final class Mirror: Sendable {
             // The successor may still be on its way to the key, and then needs no help.
             try? await Task.sleep(for: .seconds(2))
             guard (try? await engine.awaitRead(.linearizable)) != nil else { continue }
-            // Without a restore in between, a key that was there and is gone was deleted.
-            let mayDelete = settings.copiesDeletions && engine.stateID == start.stateID && !hasWritten
-            guard let plan = try? await sides.plan(for: mayDelete ? .deleted : .repair) else { continue }
-            if plan.steps.isEmpty || engine.isInCharge { return }
-            _ = try? await sides.perform(plan, progress: {}, mayGoOn: { true })
+            // A key that was there and is gone was deleted, unless a restore has come between.
+            guard let plan = try? await sides.plan(for: .repair(mayDelete: !hasWritten)) else { continue }
+            if plan.steps.isEmpty || engine.isInCharge || engine.stateID != start.stateID { return }
+            _ = try? await sides.perform(plan, progress: {}) { [engine] in engine.stateID == start.stateID }
             hasWritten = true
         }
     }
@@ -143,6 +149,7 @@ private struct FeedFollower: FeedConsumer {
     struct Event: Sendable {
         let key: ObjectKey
         let cause: KeyCause
+        let stateID: UInt64
         let index: UInt64
     }
 
@@ -161,24 +168,23 @@ private struct FeedFollower: FeedConsumer {
             $0.record.bucket == settings.bucket && !$0.record.key.isEmpty && $0.record.key.starts(with: settings.prefix.utf8)
         }
         if let revision = changes.lazy.map(\.record.revision).max() { mirror.state.withLock { $0.read(revision: revision) } }
+        let stateID = mirror.engine.stateID
         return changes.compactMap { change in
-            let cause: KeyCause
-            switch change.record.kind {
-            case .objectCreated: cause = .created(milliseconds: change.record.timestamp)
-            case .objectDeleted, .deleteMarkerCreated:
-                guard settings.copiesDeletions else { return nil }
-                cause = .deleted
-            case .tagsChanged, .metadataChanged: cause = .amended(change.record.versionID)
-            case .accessControlListChanged, .bucketCreated, .bucketDeleted, .bucketChanged: return nil
+            guard let cause = KeyCause(change.record, history: page.history, copiesDeletions: settings.copiesDeletions) else {
+                return nil
             }
-            let event = Event(key: ObjectKey(validated: change.record.key), cause: cause, index: change.position.index)
+            let event = Event(
+                key: ObjectKey(validated: change.record.key), cause: cause, stateID: stateID, index: change.position.index)
             return DeliveryQueue.Item(event, for: change)
         }
     }
 
     func take(_ events: [Event]) async throws(DeliveryProblem) {
         for event in events {
-            do { try await mirror.update(event.key, for: event.cause, index: event.index) } catch {
+            // A change to a state that has been replaced proves nothing about the present one.
+            let stateID = mirror.engine.stateID
+            let cause = event.stateID == stateID ? event.cause : .amended(nil)
+            do { try await mirror.update(event.key, for: cause, in: stateID, index: event.index) } catch {
                 throw DeliveryProblem(Mirror.text(of: error))
             }
         }

@@ -47,7 +47,7 @@ package struct MirrorState: Sendable {
     private var passedRevision: UInt64?
     private var readRevision: UInt64 = 0
     private var deliveredRevision: UInt64 = 0
-    private var skipped: [ObjectKey: (reason: String, pass: Int, hiddenFrom: UInt64?)] = [:]
+    private var skipped: [ObjectKey: (reason: String, pass: Int, hiddenFrom: UInt64?, isHeld: Bool)] = [:]
     /// The lowest `hiddenFrom` of the keys that are only counted.
     private var unnamedHiddenFrom = (now: UInt64.max, before: UInt64.max)
     private var unnamedCounts = (now: 0, before: 0)
@@ -118,10 +118,13 @@ package struct MirrorState: Sendable {
     /// - Parameters:
     ///   - obstacle: nil: the key's copy is whole.
     ///   - hiddenFrom: the lowest revision of what the copy lacks, if listings might not show that.
-    package mutating func settle(_ key: ObjectKey, obstacle: String?, hiddenFrom: UInt64? = nil, now: UInt64) {
+    ///   - isHeld: the target keeps a newer object.
+    package mutating func settle(
+        _ key: ObjectKey, obstacle: String?, hiddenFrom: UInt64? = nil, isHeld: Bool = false, now: UInt64
+    ) {
         guard let obstacle else { return skipped[key] = nil }
         if skipped.count < Self.skippedCountMax || skipped[key] != nil {
-            skipped[key] = (obstacle, passCount, hiddenFrom)
+            skipped[key] = (obstacle, passCount, hiddenFrom, isHeld)
         } else {
             unnamedCounts.now += 1
             unnamedHiddenFrom.now = min(unnamedHiddenFrom.now, hiddenFrom ?? .max)
@@ -130,6 +133,12 @@ package struct MirrorState: Sendable {
     }
 
     package func obstacle(of key: ObjectKey) -> String? { skipped[key]?.reason }
+
+    /// Whether the target keeps a newer object of the key. Nil: no pass has told yet, or it has found too many to remember.
+    package func isHeld(_ key: ObjectKey) -> Bool? {
+        if skipped[key]?.isHeld == true { return true }
+        return passedRevision != nil && unnamedCounts == (0, 0) ? false : nil
+    }
 
     package func isInDoubt(_ key: ObjectKey) -> Bool { skipped[key]?.hiddenFrom != nil }
 

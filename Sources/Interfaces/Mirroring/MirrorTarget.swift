@@ -39,6 +39,10 @@ struct MirrorTarget: CopyDestination {
         {
             throw MigrationError(
                 "\(settings.url) has no bucket '\(settings.toBucket)' (NoSuchBucket): create it there", kind: error.kind)
+        } catch let error as MigrationError where MigrationError.wrongRegionCodes.contains(error.code) {
+            throw MigrationError("\(error) (see the mirror's region)", kind: error.kind)
+        } catch let error as MigrationError where error.status == 400 && error.code.isEmpty && !settings.isSecure {
+            throw MigrationError("\(error)(if that port speaks TLS, use https:// in the mirror's url)", kind: error.kind)
         }
         (isOurs, isMinIO) = (headers.areOurs, headers.areOfMinIO)
         // The header has whole seconds, and the answer has taken some time.

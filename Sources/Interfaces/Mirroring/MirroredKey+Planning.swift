@@ -1,6 +1,7 @@
 import MetadataState
 import Migration
 import S3Requests
+import Synchronization
 
 /// What the target lacks of one key.
 struct KeyPlan {
@@ -18,6 +19,8 @@ struct KeyPlan {
     var obstacle: String?
     /// The target keeps an object that is newer than ours.
     var isHeld = false
+    /// Only the bytes show that the two differ.
+    var hidesHold = false
     /// The lowest of the versions that the steps are about.
     var revision = UInt64.max
     /// How the two sides differ, if there are steps.
@@ -40,14 +43,9 @@ extension MirroredKey {
         let current = history.last
         (history, plan.obstacle) = try await copyable(history)
         plan.revision = current?.revision ?? .max
-        let isNew = current.map {
-            cause.showsNewWrite(
-                writtenMilliseconds: $0.writtenMilliseconds, revision: $0.revision, keepsOlder: target.hasVersions)
-        }
-        // The absence of a key is no evidence, since a restore or a new cluster also lacks keys.
-        var isDeleted = current != nil && current?.content == nil
-        if case .deleted = cause, current == nil { isDeleted = true }
-        let deletes = isDeleted && mirror.settings.copiesDeletions ? try await target.obstacle(to: key) == nil : false
+        let isNew = cause.showsNewWrite(current)
+        let isGone = current.map { $0.content == nil } ?? cause.showsDeletion
+        let deletes = isGone && mirror.settings.copiesDeletions ? try await target.obstacle(to: key) == nil : false
         let wanted = history.last.flatMap { $0.id == current?.id && $0.content != nil ? $0 : nil }
 
         if copiesVersions {
@@ -58,7 +56,7 @@ extension MirroredKey {
             }
         }
         // A repeated write changes nothing at a target without versions, so it need not be asked first.
-        if !target.hasVersions, cause.comparison == nil, isNew != false {
+        if !target.hasVersions, cause.comparison == nil, isNew {
             if case .deleted = cause, deletes { return KeyPlan(steps: [.delete]) }
             if case .created = cause, let wanted, wanted.content?.size ?? 0 <= Self.unaskedByteCountMax, !target.isOurs {
                 plan.steps = [.copy(wanted.id)]
@@ -66,7 +64,7 @@ extension MirroredKey {
             }
         }
         guard wanted != nil || deletes else { return plan }
-        let needsSecondAnswer = cause.comparison?.isListed ?? (target.hasVersions || isNew != true)
+        let needsSecondAnswer = cause.comparison?.isListed ?? (target.hasVersions || !isNew)
         guard let copy = needsSecondAnswer ? try await confirmed({ try await copyHead() }) : try await copyHead() else {
             if let wanted { plan.steps.append(.copy(wanted.id)) }
             return plan
@@ -75,21 +73,38 @@ extension MirroredKey {
         if cause.comparison?.isListed == false, mayBeHidden, try await !target.client.lists(key, in: target.bucket) {
             plan.obstacle = Self.hiding
         }
-        // Its time has whole seconds.
-        let copiedBy = copy.modifiedMilliseconds + 1000 + target.clockLagMilliseconds
-        let mayBeNewer = isNew == false && copiedBy > current?.writtenMilliseconds ?? 0
         guard let wanted else {
-            if !mayBeNewer { (plan.steps, plan.difference) = (plan.steps + [.delete], .deleted) }
+            if !isNew, try await !isDeleted(copy, by: current, for: cause) { return plan }
+            (plan.steps, plan.difference) = (plan.steps + [.delete], .deleted)
             return plan
         }
         guard let (step, difference) = try await update(of: copy, from: wanted, for: cause) else { return plan }
-        if difference == .content, mayBeNewer {
-            plan.isHeld = true
-            if !copiesVersions { plan.obstacle = "the target has a newer object, which is kept: fetch it, or delete it there" }
+        if difference == .content, !isNew, mayBeNewer(copy, than: wanted) {
+            plan.obstacle = "the target has a newer object, which is kept: fetch it, or delete it there"
+            (plan.isHeld, plan.hidesHold) = (true, wanted.content?.size == copy.size && !wanted.isComparable(with: copy))
         } else {
             (plan.steps, plan.difference) = (plan.steps + [step], difference)
         }
         return plan
+    }
+
+    /// The copy's time has whole seconds.
+    private func mayBeNewer(_ copy: SourceHead, than version: OwnVersion) -> Bool {
+        copy.modifiedMilliseconds + 1000 + target.clockLagMilliseconds > version.writtenMilliseconds
+    }
+
+    /// Whether the target's object is the one that we have lost, or an older one, and not one that we never had back.
+    private func isDeleted(_ copy: SourceHead, by marker: OwnVersion?, for cause: KeyCause) async throws -> Bool {
+        if marker != nil, let hidden = try await history(countMax: Self.copyCountMax).last(where: { $0.content != nil }) {
+            guard mayBeNewer(copy, than: hidden) else { return true }
+            var md5: EntityTag?
+            return try await hasBytes(of: hidden, copy, version: nil, md5: &md5, for: .amended(nil))
+        }
+        if case .expired(let historyStart) = cause {
+            // Nothing is left to compare it with.
+            return mirror.state.withLock { $0.isHeld(key) }.map(!) ?? (copy.modifiedMilliseconds + 1000 > historyStart)
+        }
+        return marker.map { !mayBeNewer(copy, than: $0) } ?? false
     }
 
     /// One answer that something is absent is not enough.

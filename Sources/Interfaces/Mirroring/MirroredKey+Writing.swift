@@ -13,7 +13,7 @@ extension MirroredKey {
         let endpoint = EndpointTarget(target, key: key, newest: plan.newest)
         var refusal: String?
         for step in plan.steps {
-            guard mayGoOn() else { throw EngineError(.unavailable, "this node is no longer the leader") }
+            guard mayGoOn() else { throw EngineError.superseded }
             do {
                 switch step {
                 case .copy(let id):

@@ -23,8 +23,8 @@ struct MirroredKey {
     var engine: any CoordinatedEngine { mirror.engine }
 
     /// Our versions as far as they can matter, oldest first.
-    func history() async throws(EngineError) -> [OwnVersion] {
-        let countMax = copiesVersions ? OwnListing.versionCountMax + 1 : 1
+    func history(countMax: Int? = nil) async throws(EngineError) -> [OwnVersion] {
+        let countMax = countMax ?? (copiesVersions ? OwnListing.versionCountMax + 1 : 1)
         do { return try await OwnListing.history(of: key, in: mirror.settings.bucket, countMax: countMax, engine) } catch {
             // The deletions that have emptied it may still be on their way.
             if error.code == .noSuchBucket { return [] }
@@ -79,6 +79,10 @@ struct MirroredKey {
     }
 }
 
+extension EngineError {
+    static var superseded: EngineError { EngineError(.unavailable, "a restore or another leader has interrupted the mirror") }
+}
+
 extension CoordinatedEngine {
     fileprivate func existingVersion(_ request: GetObject) async throws(EngineError) -> (ObjectInfo, VersionReader)? {
         do { return try await getObjectReader(request) } catch {
@@ -98,7 +102,7 @@ private struct GuardedReader: ObjectBodyReader {
     }
 
     func read(at offset: UInt64, maxByteCount: Int, until end: UInt64?) async throws(EngineError) -> ByteBuffer {
-        guard mayGoOn() else { throw EngineError(.unavailable, "this node is no longer the leader") }
+        guard mayGoOn() else { throw .superseded }
         return try await base.read(at: offset, maxByteCount: maxByteCount, until: end)
     }
 }

@@ -66,3 +66,7 @@ extension S3Client {
         try await probe(key, in: bucket) { $0.key.map { $0.utf8.first != UInt8(ascii: "/") && !$0.hasPrefix("%2F") } ?? false }
     }
 }
+
+extension S3Failure {
+    package static let wrongRegionCodes = ["AuthorizationHeaderMalformed", "InvalidRegion"]
+}
