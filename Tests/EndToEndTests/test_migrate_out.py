@@ -259,7 +259,7 @@ def test_a_default_encryption_is_kept_or_the_bucket_is_not_left_behind(ours, oth
 def test_policies_and_users_do_not_go_to_another_store(ours, other, name):
     fill(ours, name, [("k", b"1")])
     ours.s3.put_bucket_policy(Bucket=name, Policy=policy(f"{name}/secret", "Deny", Principal="*"))
-    for options in (["--from", ours.url, "--minio-iam", EXPORT], ["--end-read-through"]):
+    for options in (["--from", ours.url, "--minio-iam", EXPORT], ["--end-read-through"], ["--from", ours.url, "--if-newer"]):
         run = command(ours, other, "--bucket", name, *options)
         assert (run.code, "another maker's store" in run.out + run.err, writes(other)) == (64, True, []), run
     assert [each["what"] for each in migrate(ours, other, name, code=3)["lost_rights"]] == [f"{name}?policy"]
@@ -306,10 +306,36 @@ def test_garage_gets_only_what_it_keeps(ours, other, name):
     assert_settled(ours, other, name, *options)
 
 
-def test_a_rule_that_garage_would_widen_is_withdrawn(ours, other, name):
+def statuses(other, bucket):
+    return [rule["Status"] for rule in other.s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"]]
+
+
+@pytest.mark.parametrize("is_wanted", [True, False])
+def test_rules_stay_disabled_until_they_are_read_back_and_the_next_run_settles_them(ours, other, name, is_wanted):
+    fill(ours, name, [("k", b"1")])
+    set_rules(ours.s3, name, EXPIRY)
+    with other.proxy.fault("denied", "GET", "lifecycle", after=1):
+        assert list(failures(migrate(ours, other, name, code=1))) == [f"{name}?lifecycle"]
+    assert statuses(other, name) == ["Disabled"]
+    if not is_wanted:
+        ours.s3.delete_bucket_lifecycle(Bucket=name)
+    assert said(migrate(ours, other, name)) == ""
+    if is_wanted:
+        (rule,) = other.s3.get_bucket_lifecycle_configuration(Bucket=name)["Rules"]
+        assert (rule["ID"], rule["Status"]) == ("old", "Enabled")
+    else:
+        with pytest.raises(other.s3.exceptions.ClientError, match=r"404|NoSuchLifecycle"):
+            statuses(other, name)
+
+
+def test_a_rule_that_garage_would_widen_is_never_enabled(ours, other, name):
     only(other, "garage")
     fill(ours, name, [("k", b"1")])
     set_rules(ours.s3, name, EXPIRY | {"Filter": {"Tag": {"Key": "a", "Value": "b"}}})
+    with other.proxy.fault("denied", "DELETE", "lifecycle"):
+        report = migrate(ours, other, name, code=1)
+    assert "still at the destination" in said(report, "failures") and "not copied" not in said(report)
+    assert statuses(other, name) == ["Disabled"]
     assert "changes the meaning" in said(migrate(ours, other, name))
     with pytest.raises(other.s3.exceptions.ClientError, match="404"):
         other.s3.get_bucket_lifecycle_configuration(Bucket=name)

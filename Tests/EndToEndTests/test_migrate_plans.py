@@ -129,7 +129,10 @@ def test_neither_a_prefix_nor_a_dry_run_ends_read_through(source, switch, own_se
     assert raw(own_server, "GET", "/through/a/k").status == 503
 
 
-@pytest.mark.parametrize("options", [["--prefix", ""], ["--prefix", "k" * 1025], ["--without", "all"], ["--without", "tags"]])
+@pytest.mark.parametrize("options", [
+    ["--prefix", ""], ["--prefix", "k" * 1025], ["--prefix", "b/", "--prefix", "a/"], ["--without", "all"], ["--without", "tags"],
+    ["--overwrite", "--if-newer"],
+])
 def test_options_that_make_no_sense_are_refused(source, server, options):
     run = rustfs_admin(*arguments(source, server, "absent"), *options, environment=VARIABLES)
     assert run.code == 64 and options[0] in run.out + run.err, run

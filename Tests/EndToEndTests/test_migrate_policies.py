@@ -1,9 +1,11 @@
 """What `rustfs-admin migrate` does with policies. conformance/check_minio_policies.py compares their meaning with a real MinIO."""
 
+import contextlib
 import json
 import pathlib
 import shutil
 import subprocess
+import types
 
 import pytest
 from support import migration
@@ -11,6 +13,7 @@ from support.admin import ADMIN_BINARY, rustfs_admin
 from support.clients import error_of, make_client, make_user, raw
 from support.migration import VARIABLES, arguments, fill, migrate, policy
 from support.source import MINIO
+from support.store_proxy import StoreProxy
 
 EXPORT = pathlib.Path(__file__).parent / "minio-iam"
 ANN = {"access_key": "ann", "secret_key": "ann-secret-1"}
@@ -67,6 +70,19 @@ def test_a_public_policy_arrives_beside_the_block_that_forbids_new_ones(source, 
     migrate(source, server, "blocked")
     assert raw(server, "GET", "/blocked/cat", sign=False).status == 200
     assert make_client(server).get_public_access_block(Bucket="blocked")["PublicAccessBlockConfiguration"]["BlockPublicPolicy"]
+
+
+@like_aws
+def test_the_next_run_restores_a_block_that_was_left_lifted_but_not_one_that_the_owner_has_lifted(source, server):
+    fill(source, "lifted", [])
+    serve(source, policy=policy("lifted/*", Principal="*"), publicAccessBlock=BLOCK)
+    s3 = make_client(server)
+    with contextlib.closing(StoreProxy(server.address)) as proxy, proxy.fault("denied", "PUT", "publicAccessBlock", after=2):
+        migrate(source, types.SimpleNamespace(s3_url=proxy.url), "lifted", code=1)
+    for is_blocked in (True, False):
+        migrate(source, server, "lifted")
+        assert s3.get_public_access_block(Bucket="lifted")["PublicAccessBlockConfiguration"]["BlockPublicPolicy"] == is_blocked
+        s3.put_public_access_block(Bucket="lifted", PublicAccessBlockConfiguration={"BlockPublicPolicy": False})
 
 
 @like_aws

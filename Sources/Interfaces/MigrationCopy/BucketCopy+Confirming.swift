@@ -28,10 +28,11 @@ extension BucketCopy {
     func confirm(_ first: SourceListing, of bucket: String, isReadThrough: Bool = false, surplus: Set<ObjectKey> = [])
         async throws
     {
-        let advice = isReadThrough ? "" : " with --overwrite"
-        func fail(_ reason: String) {
-            log.fail(bucket, "\(reason): stop all writes to the source, and run the command again\(advice)")
-        }
+        let advice =
+            options.fetchesNewer
+            ? "run the command again"
+            : "stop all writes to the source, and run the command again\(isReadThrough ? "" : " with --overwrite")"
+        func fail(_ reason: String) { log.fail(bucket, "\(reason): \(advice)") }
         var unlisted = surplus
         for _ in 0..<2 {
             var next = listing(of: bucket, at: source, withVersions: first.withVersions)

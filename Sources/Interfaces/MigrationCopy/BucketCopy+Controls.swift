@@ -1,6 +1,7 @@
 import Foundation
 import MetadataState
 import Migration
+import NIOHTTP1
 import S3Requests
 import TextFormats
 
@@ -10,7 +11,9 @@ extension BucketCopy {
     struct PreparedControls {
         var current = Destination.Controls()
         fileprivate var pendingLock: [UInt8]?
-        fileprivate var pendingRules: [UInt8]?
+        fileprivate var pendingRules: SourceLifecycle?
+        /// An earlier run has left its trial rules at the destination.
+        fileprivate var hasTrialRules = false
         /// Also if the source does not tell.
         fileprivate var mayHaveLocks = true
     }
@@ -59,26 +62,62 @@ extension BucketCopy {
             )
             rules = nil
         }
-        for case (let name, let document?) in [("object-lock", prepared.pendingLock), ("lifecycle", rules)] {
+        func install(_ name: String, _ document: [UInt8]) async {
             await log.attempt("\(bucket)?\(name)") {
-                try await carry(name, of: bucket) {
-                    guard name == "lifecycle" else { return try await put(name, document, of: bucket) }
-                    try await offer(name, document, to: bucket)
-                    if maker != .ours, !options.isDryRun { try await withdrawRules(of: bucket, unlessLike: document) }
-                }
+                try await carry(name, of: bucket) { try await put(name, document, of: bucket) }
+            }
+        }
+        if let lock = prepared.pendingLock { await install("object-lock", lock) }
+        if let rules, maker == .ours || options.isDryRun { return await install("lifecycle", rules.document) }
+        await log.attempt("\(bucket)?lifecycle") {
+            if let rules {
+                try await tryOut(rules, in: bucket)
+            } else if prepared.hasTrialRules {
+                try await withdrawRules(of: bucket)
             }
         }
     }
 
-    /// Garage drops the tags from a rule's filter without a word, and the rule then expires everything.
-    private func withdrawRules(of bucket: String, unlessLike document: [UInt8]) async throws {
-        guard let kept = try await settingHere("lifecycle", of: bucket) else { return }
-        let (wanted, found) = (try SourceLifecycle(document).configuration.rules, try SourceLifecycle(kept).configuration.rules)
-        if found.count == wanted.count, found.allSatisfy(wanted.contains) { return }
-        try await put("lifecycle", nil, of: bucket)
-        log.countInBucket { $0.settings.removeAll { $0 == "lifecycle" } }
-        log.remark(
-            "\(bucket)?lifecycle", "this setting is not copied, because the destination changes the meaning of its rules")
+    /// Garage drops the tags from a rule's filter without a word, and the rule then expires everything. So another maker's store
+    /// gets the real rules only after it has kept a disabled copy of them unchanged.
+    private func tryOut(_ rules: SourceLifecycle, in bucket: String) async throws {
+        func giveUp(_ reason: String) async throws {
+            try await withdrawRules(of: bucket)
+            log.remark("\(bucket)?lifecycle", "this setting is not copied\(reason)")
+        }
+        for sent in [rules.trial, rules] {
+            do {
+                try await change(.init(method: .PUT, bucket: bucket, query: ["lifecycle": ""], body: sent.document))
+            } catch let error as MigrationError where !error.isTransient {
+                return try await giveUp(": \(error)")
+            }
+            guard let kept = try await settingHere("lifecycle", of: bucket) else {
+                return try await giveUp(", because the destination does not keep it")
+            }
+            guard try SourceLifecycle(kept).hasSameRules(as: sent) else {
+                return try await giveUp(", because the destination changes the meaning of its rules")
+            }
+        }
+        log.countInBucket { $0.settings.append("lifecycle") }
+    }
+
+    private func withdrawRules(of bucket: String) async throws {
+        guard try await settingHere("lifecycle", of: bucket) != nil else { return }
+        do { try await change(.init(method: .DELETE, bucket: bucket, query: ["lifecycle": ""])) } catch let error
+            as MigrationError
+            where !error.isTransient
+        {
+            throw MigrationError(
+                "the rules that were tried out are still at the destination (\(error)): delete them, or run the command again")
+        }
+    }
+
+    /// For a run that changes no setting. The bucket's default retention applies to its copies, as to any other write.
+    func existingControls(of bucket: String) async throws -> Destination.Controls {
+        guard try BucketLock(try await targetSetting("object-lock", of: bucket, isNeeded: false)).isEnabled else {
+            return Destination.Controls()
+        }
+        return Destination.Controls(hasLock: true, sourceHasLock: try await sourceLock(of: bucket)?.isEnabled ?? true)
     }
 
     func destination(_ bucket: PreparedBucket, _ controls: Destination.Controls, _ journal: CopyJournal) async throws
@@ -149,12 +188,13 @@ extension BucketCopy {
         guard let found = await sourceSetting("lifecycle", of: bucket) else { return }
         let theirs = found.isEmpty ? nil : try SourceLifecycle(found)
         prepared.current.sourceRules = theirs?.configuration
-        let ours = try await targetSetting("lifecycle", of: bucket, isNeeded: theirs != nil).map { try SourceLifecycle($0) }
+        var ours = try await targetSetting("lifecycle", of: bucket, isNeeded: theirs != nil).map { try SourceLifecycle($0) }
+        if maker != .ours, ours?.isTrial == true { (ours, prepared.hasTrialRules) = (nil, true) }
         prepared.current.rules = ours?.configuration
         for remark in theirs?.remarks ?? [] { log.remark(what, remark) }
         if (ours?.configuration.rules ?? []) == (theirs?.configuration.rules ?? []) { return }
         guard let theirs else { return log.remark(what, "it exists only here and is kept, so it expires the copies") }
-        if ours == nil, !isInUse { prepared.pendingRules = theirs.document } else { log.remark(what, Self.differs) }
+        if ours == nil, !isInUse { prepared.pendingRules = theirs } else { log.remark(what, Self.differs) }
     }
 
     // MARK: Servers that refuse

@@ -28,7 +28,9 @@ extension BucketCopy {
         theirs.cutoffMilliseconds = try await cutoffMilliseconds(for: theirs, of: bucket)
         if prepared.isReadThrough { return try await settleKeys(of: bucket, listedBy: &theirs) }
         let destination = try await destination(prepared, controls, journal)
-        let clock = options.overwrites ? await SourceClock.measure(source, against: target, bucket: bucket) : SourceClock()
+        let clock =
+            options.overwrites || options.fetchesNewer
+            ? await SourceClock.measure(source, against: target, bucket: bucket) : SourceClock()
         var ours = destination.exists ? listing(of: bucket, at: target, withVersions: destination.listsVersions) : nil
         var surplus = Set<ObjectKey>()
         // An overloaded MinIO lists nothing, and `confirm` then fails the run.
@@ -105,7 +107,9 @@ extension BucketCopy {
         if maker != .ours {
             present = destination.keepable(ForeignHistory.arranged(present, like: history))
         }
-        if maker == .ours || history.isEmpty { present = try await leftovers.sweep(present, against: history) }
+        if !options.fetchesNewer, maker == .ours || history.isEmpty {
+            present = try await leftovers.sweep(present, against: history)
+        }
         if history.isEmpty { return }
         let unpaired = try await KeyCopy(
             run: self, destination: destination, clock: clock, history: history,

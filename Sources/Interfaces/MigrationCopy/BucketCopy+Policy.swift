@@ -101,7 +101,7 @@ extension BucketCopy {
     /// If the server refuses the policy, a locked bucket stays locked.
     func install(_ policy: PendingPolicy, in bucket: String, _ journal: CopyJournal) async {
         await log.attempt("\(bucket)?policy") {
-            do { try await put(policy, in: bucket) } catch let error as MigrationError where !error.isTransient {
+            do { try await put(policy, in: bucket, journal) } catch let error as MigrationError where !error.isTransient {
                 guard PolicyText.hasDeny(policy.document), try await isLocked(bucket) else { throw error }
                 throw MigrationError(
                     "\(error) (the bucket stays locked for all but the root user and this key until it has a policy)")
@@ -114,27 +114,39 @@ extension BucketCopy {
         try await target.setting("policy", of: bucket)?.text.contains("\"\(Self.lockID)\"") == true
     }
 
-    private func put(_ policy: PendingPolicy, in bucket: String) async throws {
+    private func put(_ policy: PendingPolicy, in bucket: String, _ journal: CopyJournal) async throws {
         do { try await put("policy", policy.document, of: bucket) } catch let error as MigrationError
             where error.status == 403
         {
             // The source may have got its public policy before the block that forbids new ones. The block was copied first,
             // because the policy may deny every later request. So that one rule is lifted for a moment.
             let name = "publicAccessBlock"
-            func rules(_ block: [UInt8]) throws -> Set<String> {
-                Set(try XMLReader.read(block).children.filter { $0.trimmedText.lowercased() == "true" }.map(\.name))
-            }
             guard let block = try await target.setting(name, of: bucket),
                 let theirs = try await source.setting(name, of: bucket),
-                try rules(block).contains("BlockPublicPolicy"), try rules(block) == rules(theirs)
+                try rules(ofBlock: block).contains("BlockPublicPolicy"), try rules(ofBlock: block) == rules(ofBlock: theirs)
             else { throw error }
-            let lifted = block.text.replacingOccurrences(of: "<BlockPublicPolicy>true<", with: "<BlockPublicPolicy>false<")
-            try await put(name, Array(lifted.utf8), of: bucket)
+            await journal.note(isBlockLifted: true)
+            try await put(name, lifted(block), of: bucket)
             var refusal: (any Error)?
             do { try await put("policy", policy.document, of: bucket) } catch { refusal = error }
-            await log.attempt("\(bucket)?\(name)") { try await put(name, block, of: bucket) }
+            await log.attempt("\(bucket)?\(name)") { try await restore(block: block, of: bucket, journal) }
             if let refusal { throw refusal }
         }
+    }
+
+    /// Those that are turned on.
+    func rules(ofBlock block: [UInt8]) throws -> Set<String> {
+        Set(try XMLReader.read(block).children.filter { $0.trimmedText.lowercased() == "true" }.map(\.name))
+    }
+
+    /// The public access block without its rule against new public policies.
+    func lifted(_ block: [UInt8]) -> [UInt8] {
+        Array(block.text.replacingOccurrences(of: "<BlockPublicPolicy>true<", with: "<BlockPublicPolicy>false<").utf8)
+    }
+
+    func restore(block: [UInt8], of bucket: String, _ journal: CopyJournal) async throws {
+        try await put("publicAccessBlock", block, of: bucket)
+        if !options.isDryRun { await journal.note(isBlockLifted: false) }
     }
 
     private func wantedPolicy(

@@ -132,7 +132,7 @@ extension BucketCopy {
     }
 
     /// Such a bucket does not list its versions, which a copy from outside needs: none is made by mistake.
-    private func isReadThrough(_ bucket: String) async throws -> Bool {
+    func isReadThrough(_ bucket: String) async throws -> Bool {
         let query = ["versions": "", "max-keys": "1", "prefix": options.prefix.isEmpty ? nil : options.prefix]
         do { try await target.send(.init(bucket: bucket, query: query)) } catch let error as MigrationError
             where error.isUnsupported

@@ -11,7 +11,7 @@ extension BucketCopy {
 
     /// Those that do not affect the copy. What the bucket has here stays.
     /// - Parameter isInUse: what it lacks, a client may have removed.
-    func copySettings(of bucket: String, isInUse: Bool) async {
+    func copySettings(of bucket: String, isInUse: Bool, _ journal: CopyJournal) async {
         for name in Self.copiedSettings {
             await log.attempt("\(bucket)?\(name)") {
                 guard let theirs = try await source.confirmedSetting(name, of: bucket) else { return }
@@ -23,6 +23,11 @@ extension BucketCopy {
                 if ours == nil, !isInUse {
                     try await offer(name, theirs, to: bucket)
                 } else if ours.map(Self.meaning) != Self.meaning(of: theirs) {
+                    if name == "publicAccessBlock", try ours.map(rules(ofBlock:)) == rules(ofBlock: lifted(theirs)),
+                        try await journal.hasLiftedBlock()
+                    {
+                        return try await restore(block: theirs, of: bucket, journal)
+                    }
                     log.remark("\(bucket)?\(name)", "it differs from the existing setting, which is kept")
                 }
             }

@@ -17,6 +17,8 @@ package final class BucketCopy: Sendable {
         package var unlisted: UnlistedKeys?
         /// Where a key is another one here, the source's versions are put over it.
         package var overwrites = false
+        /// Only current objects are copied, and only if they are missing or older here. Nothing else changes.
+        package var fetchesNewer = false
         /// What the source lacks is neither removed nor a failure.
         package var keepsExtra = false
         /// What is here already is compared by its bytes, not by its ETag.
@@ -42,6 +44,8 @@ package final class BucketCopy: Sendable {
             (try? ObjectKey(Array("\(prefix)rustfs-migrate-probe".utf8))) ?? ObjectKey(validated: Array(prefix.utf8))
         }
     }
+
+    private static let missingBucket = "there is no such bucket here, and --if-newer creates none"
 
     let source: S3Client
     let target: S3Client
@@ -79,7 +83,11 @@ package final class BucketCopy: Sendable {
             // The key need not be allowed to list buckets.
             dates = (try? await source.buckets()) ?? [:]
         }
-        let buckets = names.isEmpty ? dates.keys.filter { !isInternal($0) }.sorted() : names
+        var buckets = names.isEmpty ? dates.keys.filter { !isInternal($0) }.sorted() : names
+        if options.fetchesNewer, names.isEmpty {
+            for bucket in buckets where !existing.contains(bucket) { log.remark(bucket, missingBucket) }
+            buckets.removeAll { !existing.contains($0) }
+        }
         var sourceMaker = StoreMaker.other
         for bucket in options.copiesObjects ? buckets : [] {
             do { sourceMaker = StoreMaker(try await source.send(.init(method: .HEAD, bucket: bucket)).headers) } catch {
@@ -94,14 +102,14 @@ package final class BucketCopy: Sendable {
         let run = BucketCopy(source: source, target: target, maker: maker, existing: existing, options: options, log: log)
         if options.copiesObjects { await run.lookForUnlistedKeys(in: buckets, sourceMaker: sourceMaker) }
         log.advance { $0.buckets = buckets }
-        let counting = Task { try await run.count(buckets) }
+        let counting = Task { [buckets] in try await run.count(buckets) }
         defer { counting.cancel() }
         let journals = JournalBuckets(among: maker == .ours ? existing : [], at: target, source: options.sourceName)
         for bucket in buckets {
             let journal = CopyJournal(in: journals, bucket: bucket, created: dates[bucket] ?? "", log: log)
             try await run.copyOrReport(bucket, journal)
         }
-        if names.isEmpty, options.prefix.isEmpty {
+        if names.isEmpty, options.prefix.isEmpty, !options.fetchesNewer {
             await run.reportExtraBuckets(existing.filter { dates[$0] == nil }, journals)
         }
     }
@@ -151,8 +159,13 @@ package final class BucketCopy: Sendable {
                     + " (if it is unfinished, restore the node's read_through section or see --end-read-through)"
             )
         }
+        if options.fetchesNewer {
+            guard existing.contains(name) else { throw MigrationError(Self.missingBucket) }
+            if try await isReadThrough(name) { throw MigrationError("it is a read-through bucket: run without --if-newer") }
+            return try await copyObjects(of: PreparedBucket(name: name), try await existingControls(of: name), journal)
+        }
         let (bucket, controls) = try await prepare(name)
-        await copySettings(of: name, isInUse: bucket.isInUse)
+        await copySettings(of: name, isInUse: bucket.isInUse, journal)
         let policy = try await preparePolicy(of: bucket, journal)
         let failedCount = log.report.failed
         if options.copiesObjects {
@@ -177,7 +190,9 @@ package final class BucketCopy: Sendable {
         for bucket in buckets {
             var total = Tally()
             do {
-                let withVersions = options.omitted.contains(.versions) ? false : try await source.versioning(of: bucket) != ""
+                let withVersions =
+                    options.fetchesNewer || options.omitted.contains(.versions)
+                    ? false : try await source.versioning(of: bucket) != ""
                 var listing = self.listing(of: bucket, at: source, withVersions: withVersions)
                 while let page = try await listing.nextPage() { total += Tally(page.versions) }
             } catch is MigrationError {

@@ -94,6 +94,8 @@ actor CopyJournal {
 
     func note(policy: [UInt8]) async { await put(Self.digest(ofPolicy: policy), as: "policy") }
 
+    func note(isBlockLifted: Bool) async { await put(isBlockLifted ? "lifted" : "restored", as: "block") }
+
     func flush() async {
         let entries = pending.sorted { $0.revision < $1.revision }
         (pending, flushed) = ([], .now)
@@ -146,11 +148,16 @@ actor CopyJournal {
         return nil
     }
 
-    func hasInstalled(policy: [UInt8]) async throws -> Bool {
+    func hasInstalled(policy: [UInt8]) async throws -> Bool { try await has(Self.digest(ofPolicy: policy), as: "policy") }
+
+    /// Whether a run has ended before it could restore the public access block.
+    func hasLiftedBlock() async throws -> Bool { try await has("lifted", as: "block") }
+
+    private func has(_ text: String, as name: String) async throws -> Bool {
         for journal in buckets.existing {
             do {
-                let noted = try await buckets.target.send(.init(bucket: journal, key: key("policy"))).body
-                if noted.text == Self.digest(ofPolicy: policy) { return true }
+                let noted = try await buckets.target.send(.init(bucket: journal, key: key(name))).body
+                if noted.text == text { return true }
             } catch let error as MigrationError where error.code == "NoSuchKey" {}
         }
         return false

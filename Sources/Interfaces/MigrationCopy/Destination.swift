@@ -47,7 +47,8 @@ final class Destination: CopyDestination {
 
     var client: S3Client { run.target }
     var isOurs: Bool { run.maker == .ours }
-    var ownsUploads: Bool { true }
+    /// Clients go on writing while newer objects are fetched.
+    var ownsUploads: Bool { !run.options.fetchesNewer }
     /// False if a dry run would have created it.
     var exists: Bool { run.isHere(bucket) }
     /// Whether `requireRoom` can fail.

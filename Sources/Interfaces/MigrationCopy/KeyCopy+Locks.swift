@@ -4,7 +4,7 @@ import S3Requests
 
 /// Brings the locks of existing copies up to date.
 extension KeyCopy {
-    private func hasSameBytes(_ theirs: SourceVersion, _ ours: SourceVersion) async throws -> Bool {
+    func hasSameBytes(_ theirs: SourceVersion, _ ours: SourceVersion) async throws -> Bool {
         if theirs.isDeleteMarker { return false }
         if theirs.etag == ours.etag { return true }
         let original = try await original(theirs)

@@ -51,6 +51,10 @@ struct KeyCopy {
     /// - Returns: the versions here that belong to none of the source's.
     @discardableResult
     func perform() async throws -> [SourceVersion] {
+        if run.options.fetchesNewer {
+            try await fetchIfNewer()
+            return []
+        }
         let match = if let match = try await matchAfterExpiry() { match } else { try await matchFromStart() }
         do { try await run.options.isDryRun ? plan(match) : addMissing(of: match) } catch {
             // The copies that are here need their locks all the same.
@@ -75,7 +79,7 @@ struct KeyCopy {
         return present.filter { !paired.contains($0) }
     }
 
-    private func plan(_ match: Match) async throws {
+    func plan(_ match: Match) async throws {
         if match.missing.isEmpty { return }
         try await requireRoom(for: match.missing)
         if match.overwrites { run.log.plan(name, "replace") }
@@ -95,7 +99,7 @@ struct KeyCopy {
         }
     }
 
-    private func addMissing(of match: Match) async throws {
+    func addMissing(of match: Match) async throws {
         if match.missing.count > 1 { try await requireRoom(for: match.missing) }
         // Older versions may cover the current one only if the newest can follow them.
         if match.overwrites, match.missing.count > 1, let newest = history.last, !newest.isDeleteMarker {
@@ -116,7 +120,9 @@ struct KeyCopy {
                 try await destination.completeLock(of: object, key: key, answer: await target.lastAnswer)
                 if !isChecked { log.count { $0.unchecked += 1 } }
             }
-            if destination.isOurs { await destination.journal.note(copyOf: version, answer: await target.lastAnswer) }
+            if destination.isOurs, !run.options.fetchesNewer {
+                await destination.journal.note(copyOf: version, answer: await target.lastAnswer)
+            }
             count(version, of: match)
         }
         for version in match.missing {

@@ -9,14 +9,16 @@ struct SourceClock: Sendable {
 
     /// How far it is ahead at most; 0 if nothing shows that it is ahead.
     var leadMilliseconds: UInt64 = 0
+    /// What the source dates from this time on was written after the measurement.
+    var measuredMilliseconds = UInt64.max
 
     static func measure(_ source: S3Client, against target: S3Client, bucket: String) async -> SourceClock {
         // Asking ours before and after keeps a slow answer from looking like a lead. Headers give whole seconds.
         guard let before = await target.date(asking: bucket), let theirs = await source.date(asking: bucket),
-            let after = await target.date(asking: bucket), theirs > max(before, after) + 1000,
-            theirs <= after + skewMillisecondsMax
+            let after = await target.date(asking: bucket), theirs <= after + skewMillisecondsMax
         else { return SourceClock() }
-        return SourceClock(leadMilliseconds: min(theirs + 1000 - before, skewMillisecondsMax))
+        let lead = theirs > max(before, after) + 1000 ? min(theirs + 1000 - before, skewMillisecondsMax) : 0
+        return SourceClock(leadMilliseconds: lead, measuredMilliseconds: theirs + 1000)
     }
 }
 

@@ -12,6 +12,10 @@ package struct SourceLifecycle: Sendable {
         "Transition", "NoncurrentVersionTransition", "DelMarkerExpiration", "AllVersionsExpiration", "ExpiredObjectAllVersions",
     ]
 
+    private static let trialPrefix = "rustfs-migrate-trial-"
+
+    /// Whether these are the rules of a `trial`.
+    let isTrial: Bool
     /// Without ids, which a server makes up for rules that have none.
     package private(set) var configuration = LifecycleConfiguration(rules: [])
     /// What was left out.
@@ -19,7 +23,9 @@ package struct SourceLifecycle: Sendable {
     private var root = XMLElement(name: "LifecycleConfiguration")
 
     package init(_ document: [UInt8]) throws {
-        for (index, var rule) in try XMLReader.read(document).all("Rule").enumerated() {
+        let rules = try XMLReader.read(document).all("Rule")
+        isTrial = !rules.isEmpty && rules.allSatisfy { $0.value("ID")?.hasPrefix(Self.trialPrefix) == true }
+        for (index, var rule) in rules.enumerated() {
             let name = "rule " + (rule.value("ID").flatMap { $0.isEmpty ? nil : "'\($0)'" } ?? "\(index + 1)")
             let omitted = Self.removeActions(from: &rule)
             if !omitted.isEmpty { remarks.append("\(name): \(omitted.sorted().joined(separator: " and ")) is not copied") }
@@ -32,6 +38,25 @@ package struct SourceLifecycle: Sendable {
                 root.children.append(rule)
             } catch { remarks.append("\(name) is not copied: \(error.message)") }
         }
+    }
+
+    /// The same rules, but disabled, and with ids by which a later run recognizes them.
+    var trial: SourceLifecycle {
+        var trial = self
+        for index in root.children.indices {
+            trial.configuration.rules[index].isEnabled = false
+            trial.root.children[index].children =
+                [XMLElement(name: "ID", text: "\(Self.trialPrefix)\(index + 1)"), XMLElement(name: "Status", text: "Disabled")]
+                + root.children[index].children.filter { $0.name != "ID" && $0.name != "Status" }
+        }
+        return trial
+    }
+
+    /// In any order. They are counted, because a rule that has lost a condition may equal another one.
+    func hasSameRules(as other: SourceLifecycle) -> Bool {
+        let (rules, others) = (configuration.rules, other.configuration.rules)
+        return rules.count == others.count
+            && rules.allSatisfy { rule in rules.count { $0 == rule } == others.count { $0 == rule } }
     }
 
     /// For PutBucketLifecycleConfiguration.

@@ -37,7 +37,7 @@ struct Migrate: AsyncParsableCommand {
     var bucket: [String] = []
 
     @Option(help: ArgumentHelp("Copy only the keys that begin with this, and leave all others alone.", valueName: "text"))
-    var prefix: String?
+    var prefix: [String] = []
 
     @Flag(help: "Write nothing, and show what a run would copy, replace and remove.")
     var dryRun = false
@@ -81,6 +81,13 @@ struct Migrate: AsyncParsableCommand {
     )
     var overwrite = false
 
+    @Flag(
+        help: """
+            Fetch only the current objects that are missing here, or that differ and are newer at the source, as from a \
+            mirror's copy after a restore. Nothing is removed, and no bucket or setting is created or changed.
+            """)
+    var ifNewer = false
+
     @Flag(help: "Keep the objects, buckets and users that the source lacks, and do not fail because of them.")
     var keepExtra = false
 
@@ -123,7 +130,7 @@ struct Migrate: AsyncParsableCommand {
             guard from == nil, !bucket.isEmpty else {
                 throw ValidationError("--end-read-through needs --bucket, and takes no --from.")
             }
-            guard prefix == nil, !dryRun else {
+            guard prefix.isEmpty, !dryRun else {
                 throw ValidationError(
                     "--end-read-through ends whole buckets at once, and takes neither --prefix nor --dry-run.")
             }
@@ -140,8 +147,20 @@ struct Migrate: AsyncParsableCommand {
         {
             throw ValidationError("--from and --to both name \(address). Give the destination with --to.")
         }
+        guard prefix.count <= 1 else {
+            throw ValidationError("--prefix can be given only once. Run the command once for each prefix.")
+        }
+        let conflicts = [
+            ("--overwrite", overwrite), ("--verify", verify), ("--no-objects", noObjects), ("--minio-iam", minioIam != nil),
+            ("--from-iam", fromIam != nil), ("--end-read-through", endReadThrough),
+        ]
+        if ifNewer, let (option, _) = conflicts.first(where: { $0.1 }) {
+            throw ValidationError("--if-newer cannot be combined with \(option).")
+        }
         // An unset variable in a script must not widen the run to the whole bucket.
-        guard (1...1024).contains(prefix?.utf8.count ?? 1) else { throw ValidationError("--prefix must have 1 to 1024 bytes.") }
+        guard (1...1024).contains(prefix.first?.utf8.count ?? 1) else {
+            throw ValidationError("--prefix must have 1 to 1024 bytes.")
+        }
         guard without.allSatisfy({ StoreFeature(rawValue: $0) != nil }) else {
             throw ValidationError("--without must be versions, locks, tags or encryption.")
         }
@@ -205,6 +224,7 @@ struct Migrate: AsyncParsableCommand {
                 "--without is for another maker's store, but \(to) is this service, which keeps everything.")
         }
         if maker != .ours, minioIam != nil || fromIam != nil { throw needsOurs("Copying users") }
+        if maker != .ours, ifNewer { throw needsOurs("--if-newer") }
         let signing: Identities.Signing = { [to, region, caCert] access, secret in
             try await S3Client(
                 ServiceURL(s3Endpoint: to), hostedBucket: nil, region: region,
@@ -227,10 +247,10 @@ struct Migrate: AsyncParsableCommand {
         var options = BucketCopy.Options()
         (options.unlisted, options.endpoints) = (unlistedKeys, endpoints)
         (options.parallelCount, options.copiesObjects) = (parallel, !noObjects)
-        (options.overwrites, options.comparesBytes) = (overwrite, verify)
+        (options.overwrites, options.comparesBytes, options.fetchesNewer) = (overwrite, verify, ifNewer)
         (options.keepsExtra, options.sourceName) = (keepExtra, try ServiceURL(s3Endpoint: from).name)
         options.policyDialect = fromPolicies.flatMap { PolicyDialect(rawValue: $0) } ?? (minioIam == nil ? nil : .minio)
-        (options.prefix, options.isDryRun, options.region) = (prefix ?? "", dryRun, region)
+        (options.prefix, options.isDryRun, options.region) = (prefix.first ?? "", dryRun, region)
         options.omitted = Set(without.compactMap { StoreFeature(rawValue: $0) })
         // Only versions can be locked.
         if options.omitted.contains(.versions) { options.omitted.insert(.locks) }
