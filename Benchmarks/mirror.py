@@ -30,6 +30,7 @@ OBJECT_BYTES = 4096
 LARGE_COUNT = 16
 ENDLESS = 1 << 40
 PATIENCE_SECONDS = 1800
+IDLE_SECONDS = 5
 CORES = len(os.sched_getaffinity(0))
 
 
@@ -156,17 +157,20 @@ def measure_lag(figures: Figures, target: Target, directory: Path, options: argp
 
 
 def seconds_per_copy(target: Target, directory: Path, count: int) -> float:
-    """The nodes' CPU time while they do nothing but copy the writes that they took while MinIO was stopped."""
+    """The nodes' CPU time while they only copy the writes that they took while MinIO was stopped, less what idle nodes use."""
     source = Source(directory)
     source.mirror_into(target)
     with source:
         source.prepare()
+        before = process_seconds(source.pids)
+        time.sleep(IDLE_SECONDS)
+        idle_cores = (process_seconds(source.pids) - before) / IDLE_SECONDS
         target.send(0, signal.SIGSTOP)
         source.write(keys=count)
-        before = process_seconds(source.pids)
+        start, before = time.monotonic(), process_seconds(source.pids)
         target.send(0, signal.SIGCONT)
         source.wait_for_copies(count)
-        return (process_seconds(source.pids) - before) / count
+        return (process_seconds(source.pids) - before - idle_cores * (time.monotonic() - start)) / count
 
 
 def measure_writes(figures: Figures, target: Target, directory: Path, options: argparse.Namespace) -> None:
