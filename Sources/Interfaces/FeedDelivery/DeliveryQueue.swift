@@ -107,7 +107,13 @@ package struct DeliveryQueue<Event: Sendable>: Sendable {
     package var hasRoom: Bool { count < Self.countMax }
     private var isYielding: Bool { isDown && yieldTickCount < Self.yieldTickCountMax }
     var hasFailures: Bool { lanes.values.contains { $0.batchSizeMax != .max } }
-    var oldestTimestamp: UInt64? { lanes.values.lazy.compactMap { $0.items.first?.timestamp }.min() }
+
+    /// A loop, because lazy sequences of a generic type take most of a tick's time when the queue is full.
+    var oldestTimestamp: UInt64? {
+        var oldest = UInt64.max
+        for lane in lanes.values where !lane.items.isEmpty { oldest = min(oldest, lane.items[0].timestamp) }
+        return oldest == .max ? nil : oldest
+    }
 
     // MARK: From the feed
 
