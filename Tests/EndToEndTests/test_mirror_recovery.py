@@ -132,7 +132,7 @@ def test_only_the_deletion_of_a_current_version_reaches_a_newer_object(own_clust
     copy.wait_for(put(s3, dict.fromkeys(("changed", "revived", "unwanted"), b"newer")))
     restore(cluster, tmp_path / "night.snap")
     wait_until(lambda: skipped(cluster) == ["changed", "unwanted"], 60, lambda: skipped(cluster))
-    assert rustfs_admin("mirror", "compare", "away", node=cluster.nodes[0]).out.count("looks newer") == 2
+    assert rustfs_admin("mirror", "compare", "away", node=cluster.nodes[0]).out.count("has a newer object") == 2
 
     for key, version in first.items():
         s3.delete_object(Bucket="files", Key=key, VersionId=version)

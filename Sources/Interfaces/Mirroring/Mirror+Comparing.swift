@@ -84,7 +84,9 @@ extension Mirror {
                 return MirrorDifference(key: key, kind: plan.difference, reason: state.withLock { $0.obstacle(of: key) })
             }
             // Only the feed can tell that from a write that is still on its way.
-            if plan.isHeld { return MirrorDifference(key: key, kind: .content, reason: "the target's object looks newer") }
+            if plan.isHeld {
+                return MirrorDifference(key: key, kind: .content, reason: state.withLock { $0.obstacle(of: key) })
+            }
             if let obstacle = plan.obstacle { return MirrorDifference(key: key, kind: .skipped, reason: obstacle) }
         }
         return try await pair.isExtra() ? MirrorDifference(key: key, kind: .extra, reason: nil) : nil
