@@ -1,5 +1,5 @@
 package import Addresses
-import NIOCore
+package import NIOCore
 package import NIOHTTP1
 import NIOPosix
 import NIOSSL
@@ -44,12 +44,9 @@ package final class WebClient: Sendable {
 
     /// - Parameters:
     ///   - head: its target and its `Host` are sent as they are. The request has a body if it has a `Content-Length`.
+    ///   - body: nil: it is written piece by piece.
     ///   - seconds: that each step of the exchange may take.
-    package func begin(_ head: HTTPRequestHead, seconds: Int64) async throws(Failure) -> Exchange {
-        try await begin(head, body: nil, seconds: seconds)
-    }
-
-    func begin(_ head: HTTPRequestHead, body: ByteBuffer?, seconds: Int64) async throws(Failure) -> Exchange {
+    package func begin(_ head: HTTPRequestHead, body: ByteBuffer? = nil, seconds: Int64) async throws(Failure) -> Exchange {
         await followAuthorities()
         let connector = state.withLock { $0.connector }
         return try Exchange(head, body: body, connector: connector, seconds: seconds)

@@ -39,6 +39,8 @@ package struct S3Client: Sendable {
     private static let documentByteCountMax = 8 << 20
     /// The time limit applies to each piece of an upload.
     private static let pieceByteCount = 1 << 20
+    /// A body of up to this size goes out together with its head, which costs much less than a stream.
+    private static let wholeByteCountMax: UInt64 = 64 << 10
 
     private let web: WebClient
     let host: String
@@ -99,11 +101,20 @@ package struct S3Client: Sendable {
         _ request: Request, content: (any StreamedContent)?, with credentials: ClientKeys.Credentials
     ) async throws -> (headers: HTTPHeaders, body: Body) {
         try Task.checkCancellation()
+        var rest = request.payload ?? ByteBuffer(bytes: request.body)
+        let byteCount = content?.byteCount ?? UInt64(rest.readableBytes)
+        let isWhole = (1...Self.wholeByteCountMax).contains(byteCount)
+        if isWhole, let content {
+            while rest.readableBytes <= byteCount, let bytes = try await content.next() { rest.writeImmutableBuffer(bytes) }
+            guard rest.readableBytes == byteCount else { throw S3Failure("the body differs from its declared length") }
+        }
         let asked = signed(request, with: credentials, streamedByteCount: content?.byteCount)
-        let exchange = try await reaching(nil) { try await web.begin(asked, seconds: request.seconds ?? seconds) }
+        let exchange = try await reaching(nil) {
+            try await web.begin(asked, body: isWhole ? rest : nil, seconds: request.seconds ?? seconds)
+        }
         let head = try await reaching(exchange) {
+            if isWhole { return try await exchange.answer() }
             do {
-                var rest = request.payload ?? ByteBuffer(bytes: request.body)
                 while rest.readableBytes > 0, let piece = rest.readSlice(length: min(rest.readableBytes, Self.pieceByteCount)) {
                     try await exchange.write(piece)
                 }
