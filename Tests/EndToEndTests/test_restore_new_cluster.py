@@ -296,11 +296,21 @@ def test_a_restored_single_node_takes_a_strangers_objects_but_not_its_rights(own
     assert get(node, "/two/sealed").body == b"sealed"
 
 
-def test_a_cluster_knows_the_backup_that_it_was_restored_from(own_cluster):
+@pytest.mark.parametrize("is_offline", [False, True])
+def test_a_restored_cluster_knows_the_earlier_backups_of_its_original(own_cluster, is_offline):
     cluster = make(own_cluster, 1).start()
     node, path = cluster.nodes[0], cluster.directory / "night.snap"
     back_up_public_bucket(node, path)
-    assert "revoked" not in restore(reinstall(cluster).nodes[0], path) and anonymous_status(node) == 200
+    for name in "later.snap", "last.snap":
+        backups.create(node, cluster.directory / name)
+    if is_offline:
+        node.kill()
+        shutil.rmtree(node.data)
+        assert backups.restore(cluster.directory / "last.snap", node.data, "--config", node.configuration_path).returncode == 0
+        cluster.start()
+    else:
+        assert "revoked" not in restore(reinstall(cluster).nodes[0], cluster.directory / "last.snap")
+    assert anonymous_status(node) == 200
     assert_a_recreated_bucket_stays_private(node, path)
 
 

@@ -194,7 +194,7 @@ extension BackupError {
     }
 
     /// Runs a body that reads records.
-    static func records<Result>(_ body: () throws(MetadataStoreFailure) -> Result) throws(BackupError) -> Result {
+    package static func records<Result>(_ body: () throws(MetadataStoreFailure) -> Result) throws(BackupError) -> Result {
         do throws(MetadataStoreFailure) { return try body() } catch { throw .state(error) }
     }
 }

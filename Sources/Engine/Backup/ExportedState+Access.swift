@@ -6,16 +6,22 @@ package import MetadataState
 extension ExportedState {
     /// Amends the state so that it gives back no right that the running one has taken away. Blocks.
     ///
-    /// - Parameter cluster: the running cluster's id; nil: a single node.
+    /// - Parameter cluster: the running one, and whether it has never had another state; nil: a single node.
     package func keepAccess(
-        of running: EngineView, restoring file: OpenedBackup, cluster: UInt64?, merger: (any AccessMerger)?
+        of running: EngineView, restoring file: OpenedBackup, cluster: (id: UInt64, isOriginal: Bool)?,
+        merger: (any AccessMerger)?
     ) throws(BackupError) -> KeptAccess {
         let offered = try file.inheritedAccess(in: snapshot)
         let kept = try BackupError.reading(store.makeSnapshot()) { saved throws(MetadataReadError) in
             let current = MetadataReader(running.snapshot, tier: .all)
-            let isOwn = try file.mayPrecede(
-                current, at: running.applied.index, cluster: cluster, saved: saved, offered: offered)
-            return try KeptAccess(restoring: saved, offered, over: current, isSameCluster: isOwn, merger: merger)
+            let isOwn = cluster != nil && file.header.cluster?.id == cluster?.id
+            // Another state, or another id, leaves nothing that could rule the file out.
+            let mayDescend =
+                if let cluster { isOwn || !cluster.isOriginal } else {
+                    try file.mayPrecede(single: current, at: running.applied.index, saved: saved)
+                }
+            return try KeptAccess(
+                restoring: saved, offered, over: current, isSameCluster: isOwn, mayDescend: mayDescend, merger: merger)
         }
         if kept.amendments.isEmpty { return kept }
         try BackupError.records { () throws(MetadataStoreFailure) in

@@ -44,6 +44,14 @@ package struct RestoreState: Hashable, Sendable {
         self = try StoredReplication.decoded("restore", value, RestoreState.decode)
     }
 
+    /// Whether the state's cluster began empty and was never restored. Promotion and growth found a cluster on an older state.
+    package static func isOriginal(_ reader: some KeyValueReader) throws(MetadataStoreFailure) -> Bool {
+        guard let value = try StoredReplication.read(reader, ReplicationKeys.genesis) else { return false }
+        let genesis = try StoredReplication.decoded("genesis", value, GenesisRecord.decode).genesis
+        let state = try RestoreState(of: reader)
+        return genesis.index == LogIndex(1) && state.settled == .zero && state.unsettled.isEmpty
+    }
+
     func needs(_ body: BodyID) -> Bool { unsettled.contains { $0.file.id == body } }
 
     // MARK: Bytes

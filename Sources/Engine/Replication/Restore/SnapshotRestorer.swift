@@ -300,7 +300,10 @@ package final class SnapshotRestorer: Sendable {
         let (version, cluster) = await target.standing()
         let (view, merger) = (try await runningView(), state.withLock { $0.merger })
         let kept = try await blocking(threads) { () throws(BackupError) in
-            try saved.keepAccess(of: view, restoring: file, cluster: cluster, merger: merger)
+            let isOriginal = try BackupError.records { () throws(MetadataStoreFailure) in
+                try RestoreState.isOriginal(view.snapshot)
+            }
+            return try saved.keepAccess(of: view, restoring: file, cluster: cluster.map { ($0, isOriginal) }, merger: merger)
         }
         return (kept, version >= .safeDefaults ? max(LogIndex(1), target.entry(of: view)) : .zero)
     }

@@ -40,17 +40,18 @@ package struct KeptAccess: Sendable {
 
     /// - Parameters:
     ///   - offered: what the backup hands down, before any amendment.
+    ///   - mayDescend: nothing rules out that the running state comes from the saved one.
     ///   - merger: without one, all users, keys and policies stay as they are in the running state.
     package init<Reader: KeyValueReader>(
         restoring saved: MetadataReader<Reader>, _ offered: InheritedAccess, over running: MetadataReader<Reader>,
-        isSameCluster: Bool, merger: (any AccessMerger)?
+        isSameCluster: Bool, mayDescend: Bool, merger: (any AccessMerger)?
     ) throws(MetadataReadError) {
         var (old, new) = (try AccessRecords(saved), try AccessRecords(running))
         _ = InheritedAccess.take(from: &old)
         let inherited = InheritedAccess.take(from: &new)
         let later = isSameCluster || merger == nil ? nil : inherited.flatMap(offered.following)
         let outdated = later == nil ? nil : inherited
-        var isRelated = isSameCluster || old.sharesRandomRecord(with: new) || merger?.sharesSealingKey(old, new) == true
+        var isRelated = mayDescend || old.sharesRandomRecord(with: new) || merger?.sharesSealingKey(old, new) == true
         for name in try saved.bucketNames().values.sorted() {
             guard let bucket = try saved.bucket(named: name) else { continue }
             let documents = try saved.documents(of: bucket)
