@@ -215,7 +215,7 @@ def test_the_target_keeps_its_owner_its_encryption_and_its_rules(site):
     site.extract(path, "origin", "--to-bucket", "ruled", "--yes")
     assert s3.get_bucket_lifecycle_configuration(Bucket="ruled")["Rules"][0]["Status"] == "Disabled"
     old, new = ({each["Key"]: each["LastModified"] for each in s3.list_objects_v2(Bucket=name)["Contents"]} for name in ("origin", "ruled"))
-    assert old["small"] < new["small"] and old["large"] == new["large"]
+    assert old == new
 
     site.extract(path, "locked", "--to-bucket", "locked-too", "--yes")
     assert s3.head_object(Bucket="locked-too", Key="held")["ObjectLockLegalHoldStatus"] == "ON"
@@ -237,10 +237,7 @@ def test_only_its_own_copies_count_as_an_interrupted_extraction(site):
         command = "extract", "--from", path, "--bucket", "flags", "--to-bucket", bucket, "--all-versions", "--yes"
         assert "stays behind its delete marker" in site.run(*command).out
         site.remove_versions(bucket, latest=True)
-        said = site.run(*command).out
-        if bucket == "ageing":
-            assert "--overwrite resumes" in said and site.objects(bucket) == older
-            site.run(*command, "--overwrite")
+        site.run(*command)
         assert site.objects(bucket) == {"flag": b"on"}
 
 
@@ -518,3 +515,14 @@ def test_backups_of_earlier_releases_give_their_objects(release, tmp_path):
             assert done.code == 0, done
             versions = recorded["contents"]["buckets"][bucket]["versions"]["Versions"]
             assert sorted(hashlib.sha256(body).hexdigest() for body in files(out).values()) == sorted(each["object"]["Body"] for each in versions)
+
+
+@pytest.mark.long
+def test_a_bucket_takes_nothing_until_the_upgrade_is_finished(own_cluster, tmp_path, monkeypatch):
+    monkeypatch.setitem(ENVIRONMENT, "RUSTFS_ADMIN_TOKEN", TOKEN)
+    cluster = own_cluster(1)
+    cluster.nodes[0].environment = {"RUSTFS_TEST_CLUSTER_VERSION": "14"}
+    site = Site(cluster.start().nodes[0], tmp_path)
+    site.fill("early", {"k": b"saved"})
+    assert "Finish the upgrade" in site.extract(site.back_up(), "early", "--to-bucket", "copy", "--yes", code=1)[1]
+    assert [each["Name"] for each in site.s3.list_buckets()["Buckets"]] == ["early"]

@@ -165,7 +165,7 @@ def test_an_extraction_into_a_new_cluster_keeps_the_targets_newer_objects(own_cl
     copy, path = make_copy(), tmp_path / "night.snap"
     cluster, s3 = start(own_cluster, copy.section(copy_deletions=True))
     enable_versions(s3, "files")
-    rule = {"Status": "Enabled", "Filter": {}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 7}}
+    rule = {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 7}}
     s3.put_bucket_lifecycle_configuration(Bucket="files", LifecycleConfiguration={"Rules": [rule]})
     put(s3, {"changed": b"old", "revived": b"old"})
     s3.delete_object(Bucket="files", Key="revived")

@@ -64,14 +64,14 @@ struct KeyPlanTests {
         #expect(KeyPlan(saved, over: target, overwrites: false).outcome == .present)
     }
 
-    @Test("The same content with another time is not taken for an interrupted copy", arguments: ["ab", "a-"], [false, true])
-    func rewritten(saved: String, renewsTimes: Bool) {
+    @Test("The same content with another time is not taken for an interrupted copy", arguments: ["ab", "a-"])
+    func rewritten(saved: String) {
         var target = Self.target("a")
-        (target.newestMilliseconds, target.renewsTimes) = (9, renewsTimes)
+        target.newestMilliseconds = 9
         let careful = KeyPlan(Self.history(saved), over: target, overwrites: false)
-        #expect(careful.outcome == .kept && careful.versions.isEmpty && careful.isInterrupted == renewsTimes)
+        #expect(careful.outcome == .kept && careful.versions.isEmpty && !careful.isInterrupted)
         let plan = KeyPlan(Self.history(saved), over: target, overwrites: true)
-        #expect(Self.text(plan.versions) == (saved == "ab" ? "b" : renewsTimes ? "-" : ""))
+        #expect(Self.text(plan.versions) == (saved == "ab" ? "b" : ""))
     }
 
     @Test("A noncurrent null version is destroyed only on request")

@@ -48,18 +48,12 @@ actor BucketTarget: ExtractionTarget {
             var job = ExtractionJob(
                 key: saved.key, name: "\(saved.key)", outcome: plan.outcome,
                 versions: plan.versions.isEmpty ? saved.versions : plan.versions, condition: target.revision)
-            job.resumes = plan.isInterrupted && job.writes
-            if plan.outcome == .kept {
-                job.remark = plan.isInterrupted ? Self.interruptionRemark : nil
-            } else if saved.versions.last?.isMarker == true {
-                job.remark = Self.deletionRemark
-            }
+            job.resumes = plan.isInterrupted
+            if plan.outcome != .kept, saved.versions.last?.isMarker == true { job.remark = Self.deletionRemark }
             return job
         }
     }
 
-    private static let interruptionRemark =
-        "Some kept objects equal an older version in the backup. If an interrupted extraction left them, --overwrite resumes it."
     private static let deletionRemark =
         "A key that was deleted before the backup stays behind its delete marker. Read its versions by id, or use --to-dir."
 

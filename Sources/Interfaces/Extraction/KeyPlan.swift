@@ -51,8 +51,6 @@ package struct TargetKey: Codable, Sendable {
     /// Of the newest version.
     package var newestId: String?
     package var newestMilliseconds: UInt64?
-    /// A lifecycle rule can expire the key, so copies do not keep the times of their originals.
-    package var renewsTimes = false
     /// Of the current object, or 0 if there is none.
     package var revision: UInt64 = 0
     /// Versioning is suspended, so a write would destroy a noncurrent null version.
@@ -66,7 +64,7 @@ package struct KeyPlan: Equatable, Sendable {
     package let outcome: ExtractionOutcome
     /// In the order of writing. A delete marker only ever follows a version from the backup.
     package let versions: [PlannedVersion]
-    /// The current object is an older version from an interrupted run. If it is kept, it only looks like one.
+    /// The current object is an older version from an interrupted run.
     package private(set) var isInterrupted = false
 
     /// - Parameter history: the chosen versions in the backup, oldest first.
@@ -74,15 +72,12 @@ package struct KeyPlan: Equatable, Sendable {
         // A delete marker that hides nothing is left out.
         let saved = history.indices.filter { !history[$0].isMarker || $0 > 0 && !history[$0 - 1].isMarker }.map { history[$0] }
         let current = target.fingerprints.last.flatMap { $0 == PlannedVersion.marker ? nil : $0 }
-        if let doneCount = Self.interruption(of: saved, at: target) {
-            // A client may have written the same content again. Only the original's time proves a copy.
-            let isProved = saved[doneCount - 1].modifiedMilliseconds == target.newestMilliseconds
-            if isProved || target.renewsTimes {
-                outcome = isProved ? .bringBack : overwrites ? .replace : .kept
-                versions = outcome == .kept ? [] : Array(saved[doneCount...])
-                isInterrupted = true
-                return
-            }
+        // A client may have written the same content again. Only the original's time proves a copy.
+        if let doneCount = Self.interruption(of: saved, at: target),
+            saved[doneCount - 1].modifiedMilliseconds == target.newestMilliseconds
+        {
+            (outcome, versions, isInterrupted) = (.bringBack, Array(saved[doneCount...]), true)
+            return
         }
         var needed = Self.missing(of: saved, in: target.fingerprints)
         if let newest = saved.last, needed.last != newest, needed.last?.fingerprint ?? current ?? 0 != newest.fingerprint {

@@ -1,3 +1,4 @@
+import Engines
 import MetadataState
 
 /// Why a key is looked at. That decides whether its present state may replace a target's object that looks newer.
@@ -45,8 +46,8 @@ enum KeyCause: Sendable {
         case .objectDeleted, .deleteMarkerCreated:
             guard copiesDeletions else { return nil }
             if isExpiry {
-                self = .expired(historyStart: ChangeHistory.root(of: history) >> 1)
-            } else if change.kind == .deleteMarkerCreated, change.cause.actor.hasPrefix("(administrator") {
+                self = .expired(historyStart: ChangeHistory.firstMilliseconds(of: history))
+            } else if change.kind == .deleteMarkerCreated, change.cause.isAdministrator {
                 // An extraction has brought an old marker back.
                 self = .amended(nil)
             } else {

@@ -19,7 +19,7 @@ struct OwnVersion: Sendable {
 
     init(_ entry: VersionEntry, _ info: ObjectInfo?) {
         (id, modifiedMilliseconds, revision) = (entry.versionID, entry.object.lastModifiedMilliseconds, entry.revision)
-        writtenMilliseconds = info?.ageStartMilliseconds ?? modifiedMilliseconds
+        writtenMilliseconds = info.flatMap { $0.isExtracted ? nil : $0.ageStartMilliseconds } ?? modifiedMilliseconds
         content = entry.isDeleteMarker ? nil : VersionContent(etag: entry.object.etag, size: entry.object.size)
         let kind = info?.protection?.encryption?.kind
         (isEncrypted, hasTags) = (kind != nil, info?.attributes.tags.isEmpty == false)

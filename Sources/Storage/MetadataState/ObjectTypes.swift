@@ -280,18 +280,20 @@ package struct ObjectInfo: Hashable, Sendable {
     package var isExternal = false
     /// It was written with a lease, even if it is no longer the latest version.
     package var wasLeased = false
+    /// It was taken out of a backup.
+    package var isExtracted = false
     /// Of an external body; otherwise 0.
     package var descriptionHash: UInt64 = 0
     package var revision: UInt64 = 0
     /// The lease that it is attached to, or 0.
     package var lease: UInt64 = 0
-    /// When a rename that kept its date moved it to this key, or 0.
-    package var renamedMilliseconds: UInt64 = 0
+    /// When a rename or an extraction that kept its date put it under this key, or 0.
+    package var renewedMilliseconds: UInt64 = 0
     /// If it is encrypted, `size` is that of the plaintext, but the engine's readers return the ciphertext.
     package var protection: ObjectProtection?
 
     /// As in `VersionRecord`.
-    package var ageStartMilliseconds: UInt64 { max(lastModifiedMilliseconds, renamedMilliseconds) }
+    package var ageStartMilliseconds: UInt64 { max(lastModifiedMilliseconds, renewedMilliseconds) }
 
     package var isEncrypted: Bool { protection?.isEncrypted ?? false }
 }

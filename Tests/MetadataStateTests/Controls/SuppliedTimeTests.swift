@@ -6,7 +6,10 @@ import Testing
 @Suite struct SuppliedTimeTests {
     private let supplied = ObjectProtection(originalMilliseconds: 5)
 
-    private func overwritten(isMultipart: Bool = false, isUpgraded: Bool = true) throws -> ApplyHarness {
+    private func overwritten(isMultipart: Bool = false, isUpgraded: Bool = true, _ protection: ObjectProtection? = nil)
+        throws -> ApplyHarness
+    {
+        let supplied = protection ?? supplied
         var harness = try ApplyHarness(coordinating: .enabled, then: Sample.put("b", "k"))
         harness.isAtVersion14 = isUpgraded
         var write = Sample.put("k", protection: supplied)
@@ -49,6 +52,17 @@ import Testing
         try harness.make(SetObjectTagging(bucket: Sample.bucket, key: Sample.key("new"), versionID: nil, tags: []).change)
         #expect(try harness.newest("new").modifiedMilliseconds == 5)
         #expect(try harness.expiry(at: 12_999).items.isEmpty == isUpgraded)
+        #expect(try harness.expiry(at: 13_000).items.map(\.kind) == [.current])
+        try harness.expectConsistent()
+    }
+
+    @Test("An extracted version keeps its date, but rules count from the extraction", arguments: [false, true])
+    func extracted(isMultipart: Bool) throws {
+        var harness = try overwritten(isMultipart: isMultipart, ObjectProtection(originalMilliseconds: 5, isExtracted: true))
+        try harness.make(Sample.rules(LifecycleRule(id: "r", expirationDays: 3)))
+        let record = try harness.newest()
+        #expect(record.modifiedMilliseconds == 5 && record.backdating == .extracted)
+        #expect(try harness.expiry(at: 12_999).items.isEmpty)
         #expect(try harness.expiry(at: 13_000).items.map(\.kind) == [.current])
         try harness.expectConsistent()
     }

@@ -40,7 +40,7 @@ private func decoded<Record>(
     static let embeddingVersions: [VersionRecord] = (0..<4).map { (layout: UInt64) in
         var record = version(checksums[Int(layout)], body: nil, attributes: attributes)
         (record.revision, record.lease, record.backdatingMilliseconds) = (9, layout % 2, layout / 2)
-        (record.isRenamed, record.embedded) = (layout == 3, ByteBuffer(string: "abc"))
+        (record.backdating, record.embedded) = (layout == 3 ? .renamed : .supplied, ByteBuffer(string: "abc"))
         return record
     }
 

@@ -13,6 +13,8 @@ extension ChangeCause {
         let suffix = name.map { ": " + String(decoding: $0.utf8.prefix(nameByteCountMax), as: UTF8.self) } ?? ""
         return ChangeCause(actor: "(administrator\(suffix))", means: means)
     }
+
+    package var isAdministrator: Bool { actor.hasPrefix("(administrator") }
 }
 
 extension BucketReference {

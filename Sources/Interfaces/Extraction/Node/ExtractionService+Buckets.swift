@@ -6,6 +6,9 @@ import MetadataState
 extension ExtractionService {
     /// Checks that the bucket can take the objects, and creates it if it is missing.
     func prepare(_ request: BucketRequest) async throws -> PreparedBucket {
+        guard engine.runs(.safeDefaults) else {
+            throw ExtractionRefusal("A member runs an older release, or is starting. Finish the upgrade, or use --to-dir.")
+        }
         let (name, saved) = (request.name, try request.saved.record.decoded(BucketRecord.decode))
         let documents = try request.saved.documents?.decoded(BucketDocuments.decode) ?? BucketDocuments()
         let found = try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
@@ -42,9 +45,7 @@ extension ExtractionService {
         return prepared
     }
 
-    private static let lifecycleRemark =
-        "The bucket's lifecycle rules apply to the copies too. Those that can expire get new modification times, so their days "
-        + "begin anew, and a mirror sends them like any new write."
+    private static let lifecycleRemark = "The bucket's lifecycle rules apply to the copies too. Their days count from now."
 
     private func owner(_ chosen: String?, otherwise saved: Owner, isNew: Bool) throws -> Owner {
         let id = chosen ?? saved.canonicalID

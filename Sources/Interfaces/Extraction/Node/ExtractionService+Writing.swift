@@ -46,7 +46,7 @@ extension ExtractionService {
                 record.attributes.accessControlList = list.withoutPublicGrants.text
             }
             try await engine.checkRoom(CheckRoom(bucket: bucket, key: key, byteCount: record.size), read: .eventual)
-            let cipher = try await protect(&record, of: key, in: info, documents, dataKey: request.dataKey)
+            let cipher = try await protect(&record, in: info, documents, dataKey: request.dataKey)
             let target = VerbatimTarget(
                 engine: engine, bucket: bucket, key: key, record: record, parts: parts, cipher: cipher, conditions: conditions)
             await content.expect(contentByteCount: sizes.reduce(0, +))
@@ -57,9 +57,7 @@ extension ExtractionService {
 
     /// Gives the record the lock, the encryption and the time of its copy.
     /// - Returns: a cipher if the version is not encrypted, and the bucket's default says that it must be.
-    private func protect(
-        _ record: inout VersionRecord, of key: ObjectKey, in bucket: BucketInfo, _ documents: BucketDocuments, dataKey: Data?
-    )
+    private func protect(_ record: inout VersionRecord, in bucket: BucketInfo, _ documents: BucketDocuments, dataKey: Data?)
         async throws -> ObjectCipher?
     {
         let settings = try BucketEncryption(document: documents[.encryption])
@@ -81,19 +79,10 @@ extension ExtractionService {
                 (record.checksum, encryption) = cipher.storing(record.checksum)
             }
         }
-        let renewsTime = try LifecycleConfiguration(document: documents[.lifecycle])?.renewsTime(of: key) == true
         record.protection = ObjectProtection(
             lock: bucket.controls.hasLock ? record.protection?.lock ?? ObjectLock() : ObjectLock(), encryption: encryption,
-            originalMilliseconds: renewsTime ? nil : record.modifiedMilliseconds)
+            originalMilliseconds: record.modifiedMilliseconds, isExtracted: true)
         return cipher
-    }
-}
-
-extension LifecycleConfiguration {
-    /// Whether a copy gets the current time. With its old one, the rule that has deleted an object would delete it again.
-    /// A rule that is disabled counts too, because the operator may have disabled it only for the extraction.
-    func renewsTime(of key: ObjectKey) -> Bool {
-        rules.contains { $0.expiresVersions && key.bytes.starts(with: $0.filter.prefix) }
     }
 }
 

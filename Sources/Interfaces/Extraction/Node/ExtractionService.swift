@@ -72,11 +72,9 @@ package struct ExtractionService: Sendable {
         let keys = try request.keys.map { try ObjectKey([UInt8]($0)) }
         return try await engine.scan(.linearizable) { reader throws(MetadataReadError) in
             guard let bucket = try reader.bucket(named: request.bucket) else { return keys.map { _ in TargetKey() } }
-            let rules = try? LifecycleConfiguration(document: reader.metadata.documents(of: bucket)[.lifecycle])
             var (found, versionCount) = ([TargetKey](), 0)
             for key in keys where versionCount < TargetKey.versionCountMax {
-                var target = try TargetKey(key, in: bucket, allVersions: request.allVersions, reader.metadata)
-                target.renewsTimes = rules?.renewsTime(of: key) == true
+                let target = try TargetKey(key, in: bucket, allVersions: request.allVersions, reader.metadata)
                 found.append(target)
                 versionCount += target.fingerprints.count
             }

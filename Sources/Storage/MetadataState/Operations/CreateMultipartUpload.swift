@@ -34,7 +34,9 @@ extension CreateMultipartUpload: LoggedRequest {
         guard let protection else {
             return OperationTraits(.createMultipartUpload, body: nil, extraByteCount: 0)
         }
-        return OperationTraits(.createProtectedUpload, body: nil, extraByteCount: protection.encryption?.byteCount ?? 0)
+        return OperationTraits(
+            .createProtectedUpload, needs: protection.neededVersion, body: nil,
+            extraByteCount: protection.encryption?.byteCount ?? 0)
     }
 
     package static func unwrap(_ reply: MetadataReply) -> UploadID {

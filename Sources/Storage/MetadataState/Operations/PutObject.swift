@@ -50,7 +50,9 @@ extension PutObject: LoggedRequest {
     var objectKeys: [ObjectKey] { [key] }
     var traits: OperationTraits {
         guard let protection else { return OperationTraits(.putObject, body: body, extraByteCount: 0) }
-        return OperationTraits(.putProtectedObject, body: body, extraByteCount: protection.encryption?.byteCount ?? 0)
+        return OperationTraits(
+            .putProtectedObject, needs: protection.neededVersion, body: body,
+            extraByteCount: protection.encryption?.byteCount ?? 0)
     }
 
     /// Only the time of the new version is unknown.

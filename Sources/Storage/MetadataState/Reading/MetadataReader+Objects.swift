@@ -31,8 +31,10 @@ package struct FoundVersion: Hashable, Sendable {
             versionID: id, isLatest: isLatest, etag: record.etag, size: record.size,
             lastModifiedMilliseconds: record.modifiedMilliseconds, attributes: record.attributes, checksum: record.checksum,
             owner: record.owner, bucketVersioning: versioning, parts: parts ?? [], isExternal: isExternal,
-            wasLeased: record.lease != 0, descriptionHash: isExternal ? record.bodyHash : 0, revision: revision,
-            lease: isLatest ? record.lease : 0, renamedMilliseconds: record.isRenamed ? record.writtenMilliseconds : 0,
+            wasLeased: record.lease != 0, isExtracted: record.backdating == .extracted,
+            descriptionHash: isExternal ? record.bodyHash : 0, revision: revision,
+            lease: isLatest ? record.lease : 0,
+            renewedMilliseconds: record.backdating == .supplied ? 0 : record.writtenMilliseconds,
             protection: record.protection)
     }
 }

@@ -296,7 +296,9 @@ package struct ChangeHistory: Hashable, Sendable {
     }
 
     /// When its first change was made, UTC.
-    package var firstMilliseconds: UInt64? { id == 0 ? nil : Self.root(of: id) >> 1 }
+    package var firstMilliseconds: UInt64? { id == 0 ? nil : Self.firstMilliseconds(of: id) }
+
+    package static func firstMilliseconds(of id: UInt64) -> UInt64 { root(of: id) >> 1 }
 
     package func encode() -> [UInt8] {
         var bytes = [Self.layoutVersion]

@@ -32,9 +32,19 @@ package struct VersionFlags: OptionSet, Hashable, Sendable {
 ///
 /// A version without `hasInline`, `hasSingleBody` and `hasManifest` has no bytes.
 package struct VersionRecord: Hashable, Sendable {
+    /// Why a version's date is earlier than its write. The raw value is the record's layout version.
+    package enum Backdating: UInt8, Sendable {
+        /// A client has supplied the date, and lifecycle rules count from it.
+        case supplied = 5
+        /// A rename has kept the date. Lifecycle rules count from the rename.
+        case renamed = 6
+        /// It was taken out of a backup. Lifecycle rules count from then, or the one that had deleted it would do so again at once.
+        case extracted = 7
+    }
+
     package var flags: VersionFlags
-    /// Its backdating comes from a rename that kept the date, and not from a client.
-    package var isRenamed = false
+    /// It means nothing if `backdatingMilliseconds` is 0.
+    package var backdating = Backdating.supplied
     /// What clients see. A client may have supplied it, so it decides at most the age of this version.
     package var modifiedMilliseconds: UInt64
     /// How much earlier than the write or the rename that time is. Always 0 below cluster version 14.
@@ -67,7 +77,7 @@ package struct VersionRecord: Hashable, Sendable {
     package var writtenMilliseconds: UInt64 { modifiedMilliseconds &+ backdatingMilliseconds }
 
     /// What lifecycle rules count the days of a current version from.
-    package var ageStartMilliseconds: UInt64 { isRenamed ? writtenMilliseconds : modifiedMilliseconds }
+    package var ageStartMilliseconds: UInt64 { backdating == .supplied ? modifiedMilliseconds : writtenMilliseconds }
 
     /// Of its one body, which is longer than `size` if it is encrypted. The parts of a multipart object have their own.
     package var storedSize: UInt64 { CipherLayout.storedSize(of: size, isEncrypted: protection?.isEncrypted ?? false) }
@@ -97,10 +107,9 @@ package struct VersionRecord: Hashable, Sendable {
         package static let revisedVersion: UInt8 = 3
         /// The record ends in its lease and its revision.
         package static let leasedVersion: UInt8 = 4
-        /// The record ends in its backdating, its lease or 0, and its revision.
-        package static let backdatedVersion: UInt8 = 5
-        /// As `backdatedVersion`, for a version that a rename has written.
-        package static let renamedVersion: UInt8 = 6
+        /// From here on, the record ends in its backdating, its lease or 0, and its revision.
+        package static var backdatedVersion: UInt8 { Backdating.supplied.rawValue }
+        static var newestVersion: UInt8 { Backdating.extracted.rawValue }
         package static let versionOffset = 0
         package static let flagsOffset = 1
         package static let checksumAlgorithmOffset = 2
@@ -179,7 +188,7 @@ package struct VersionRecord: Hashable, Sendable {
     }
 
     private var layout: UInt8 {
-        if backdatingMilliseconds != 0 { return isRenamed ? Layout.renamedVersion : Layout.backdatedVersion }
+        if backdatingMilliseconds != 0 { return backdating.rawValue }
         return revision == 0 ? Layout.version : lease == 0 ? Layout.revisedVersion : Layout.leasedVersion
     }
 
@@ -217,8 +226,8 @@ package struct VersionRecord: Hashable, Sendable {
         if head.flags.contains(.hasProtection) { record.protection = try ObjectProtection(&reader, bytes) }
         (record.revision, record.lease) = head.stamp(in: bytes)
         let layout = head.layout
-        if layout >= Layout.backdatedVersion {
-            record.isRenamed = layout == Layout.renamedVersion
+        if let backdating = Backdating(rawValue: layout) {
+            record.backdating = backdating
             record.backdatingMilliseconds = try reader.readUInt64(bytes)
             guard record.writtenMilliseconds > record.modifiedMilliseconds else {
                 throw RecordDamage("VersionRecord", "its backdating is out of range")

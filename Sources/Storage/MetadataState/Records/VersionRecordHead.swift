@@ -29,7 +29,7 @@ package struct VersionRecordHead: Hashable, Sendable {
         typealias Layout = VersionRecord.Layout
         guard bytes.byteCount >= Layout.headByteCount else { throw RecordDamage("VersionRecord", "it is truncated") }
         let layout = bytes.byte(at: Layout.versionOffset) & ~EmbeddedBytes.layoutFlag
-        guard (Layout.version...Layout.renamedVersion).contains(layout) else {
+        guard (Layout.version...Layout.newestVersion).contains(layout) else {
             throw RecordDamage("VersionRecord", "its layout version is unknown")
         }
         let flags = VersionFlags(rawValue: bytes.byte(at: Layout.flagsOffset))

@@ -42,6 +42,8 @@ extension MetadataStateMachine {
         }
         encryption.key = request.new
         try refuse(RecordLimits.violation(encryption))
-        return ObjectProtection(lock: old.lock, encryption: encryption, originalMilliseconds: old.originalMilliseconds)
+        return ObjectProtection(
+            lock: old.lock, encryption: encryption, originalMilliseconds: old.originalMilliseconds, isExtracted: old.isExtracted
+        )
     }
 }

@@ -67,10 +67,10 @@ extension MetadataStateMachine {
         _ record: inout VersionRecord, as wanted: ObjectProtection?, in bucket: BucketView, _ context: ChangeContext,
         _ writer: DigestingTransaction<some KeyValueTransaction>
     ) throws(ApplyStop) {
-        record.isRenamed = false
         let now = try time(in: bucket, context, writer)
         record.modifiedMilliseconds = min(wanted?.originalMilliseconds ?? now, now)
         record.backdatingMilliseconds = rules.keepsWriteTime ? now - record.modifiedMilliseconds : 0
+        record.backdating = wanted?.isExtracted == true && record.backdatingMilliseconds != 0 ? .extracted : .supplied
         var lock = wanted?.lock ?? ObjectLock()
         if lock.retention == nil { lock.retention = bucket.controls.defaultRetention?.retention(from: now) }
         let isAsWanted = wanted?.isEncrypted == true && wanted?.originalMilliseconds == nil && wanted?.lock == lock

@@ -49,7 +49,7 @@ extension MetadataStateMachine {
             // Clients see the old date, but the lifecycle rules of the new key count from now.
             let now = max(try time(in: bucket, context, writer), record.writtenMilliseconds)
             record.backdatingMilliseconds = now - record.modifiedMilliseconds
-            record.isRenamed = record.backdatingMilliseconds != 0
+            record.backdating = record.backdatingMilliseconds != 0 ? .renamed : .supplied
         }
         try includeInJob(object, of: bucket, context, &writer, &effects)
         // The description's count would go up and down again, and hashing it to find that count takes long.
