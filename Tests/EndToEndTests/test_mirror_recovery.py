@@ -177,7 +177,9 @@ def test_an_extraction_into_a_new_cluster_keeps_the_targets_newer_objects(own_cl
 
     cluster = own_cluster(1, extra=cluster.extra).start()
     options = "--from", path, "--bucket", "files", "--to-bucket", "files", "--all-versions", "--yes"
-    assert rustfs_admin("metadata", "snapshot", "extract", *options, node=cluster.nodes[0]).code == 0
+    # The mirror then handles a version's event when the delete marker is already above it.
+    with copy.proxy.fault("down"):
+        assert rustfs_admin("metadata", "snapshot", "extract", *options, node=cluster.nodes[0]).code == 0
     s3 = make_client(cluster.nodes[0])
     assert write_and_settle(cluster, s3, copy) == newer
     restart(cluster, cluster.extra)

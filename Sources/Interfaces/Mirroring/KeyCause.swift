@@ -61,11 +61,13 @@ enum KeyCause: Sendable {
     /// - Parameter current: the newest version or delete marker; nil: the key has none.
     func showsNewWrite(_ current: OwnVersion?) -> Bool {
         switch self {
-        case .created(let milliseconds): return current.map { $0.writtenMilliseconds >= milliseconds } ?? false
+        case .created(let milliseconds):
+            // A later delete marker has an event of its own, which says who has made it.
+            return current.map { $0.content != nil && $0.writtenMilliseconds >= milliseconds } ?? false
         case .deleted(let removed, let milliseconds):
-            guard let current, current.writtenMilliseconds < milliseconds else { return true }
-            // The removal of a noncurrent version has not made this one current.
-            guard case .version(let gone)? = removed else { return false }
+            guard let current else { return true }
+            guard case .version(let gone)? = removed else { return current.writtenMilliseconds >= milliseconds }
+            // The removal of an older version has not made this one current.
             if case .version(let kept) = current.id { return gone > kept } else { return true }
         case .repair(let mayDelete): return current != nil || mayDelete
         case .expired, .amended: return false
