@@ -67,7 +67,9 @@ def admin(cluster, *arguments):
 
 
 def test_the_status_and_the_doctor_show_the_leaders_figures(cluster):
-    wait_until(lambda: "Skipped: 1 key" in admin(cluster, "metadata", "status").out, 10, "the status lacks the skipped key")
+    # A follower's status has the figures that the leader last sent it.
+    settled = re.compile(r"far-photos: following, up to date.*far-secrets: following, up to date.*Skipped: 1 key", re.DOTALL)
+    wait_until(lambda: settled.search(admin(cluster, "metadata", "status").out), 10, "the status catches up")
     for command in ("metadata", "mirror"):
         text = admin(cluster, command, "status").out
         assert "Mirror far-photos: following, up to date" in text and "Last comparison: " in text, text
