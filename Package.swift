@@ -545,10 +545,11 @@ where ![.system, .plugin].contains(target.type)
     // Optimizing most tests would take longer than it saves, and the code that they test is optimized anyway. These process many bytes.
     let optimized = ["KeyValueStoreTests", "ObjectDataStoreTests", "RaftStorageTests"]
     // No S3 or gRPC request runs their code. They must stay out of the library, whose users cannot take unsafe flags.
-    if ["AdminDocuments", "Doctor", "ServerSettings"].contains(target.name) {
-        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+    let isCold = ["AdminDocuments", "Doctor", "ServerSettings"].contains(target.name)
+    if isCold || target.type == .test && !optimized.contains(target.name) {
+        // Without the second flag, another compiler process would check all declarations again to write the module's interface.
+        target.swiftSettings?.append(.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"]))
     }
-    if target.type == .test, !optimized.contains(target.name) { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
 }
 
 // `script/examples --quick` runs these without a second build of the library. They get only the settings and access that a user has.
