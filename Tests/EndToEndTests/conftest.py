@@ -81,6 +81,17 @@ def pytest_collectstart():
     gc.disable()
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    """Turns `long_but_first` into `long` before `-m` selects the tests."""
+    seen = set()
+    for item in items:
+        if item.get_closest_marker("long_but_first") and not item.get_closest_marker("long"):
+            if item.function in seen:
+                item.add_marker("long")
+            seen.add(item.function)
+
+
 def pytest_collection_finish():
     # Spares the garbage collector from scanning all modules and tests again and again.
     gc.freeze()

@@ -96,6 +96,7 @@ def test_three_nodes_become_five_and_three_again_and_no_request_fails(own_cluste
         assert cluster.node(5).client().request("GET", f"/{BUCKET}/load/{number}/1").status == 200
 
 
+@pytest.mark.long
 def test_the_leader_removes_itself_and_clients_of_the_others_do_not_notice(own_cluster):
     cluster = started(own_cluster())
     leader = cluster.wait_for_leader()
@@ -231,6 +232,7 @@ def test_the_script_starts_a_node_that_joins(own_cluster):
         assert process.wait(60) == 0
 
 
+@pytest.mark.long
 def test_leadership_goes_from_node_to_node_and_no_request_fails(own_cluster):
     cluster = started(own_cluster())
     with Load(cluster.nodes, BUCKET, clients=3) as load:
@@ -244,6 +246,7 @@ def test_leadership_goes_from_node_to_node_and_no_request_fails(own_cluster):
     assert load.failures == [], load.failures[:5]
 
 
+@pytest.mark.long
 def test_a_member_moves_to_another_address(own_cluster):
     cluster = started(own_cluster())
     moved = next(node for node in cluster.nodes if node is not cluster.wait_for_leader())
@@ -510,6 +513,7 @@ def test_the_outcome_is_unknown_when_a_node_says_nothing(own_cluster):
         os.kill(node.process.pid, signal.SIGCONT)
 
 
+@pytest.mark.long
 def test_without_a_quorum_a_command_is_refused_and_a_caller_does_not_hang(own_cluster):
     cluster = started(own_cluster())
     survivor = cluster.node(1)
@@ -550,6 +554,7 @@ def test_a_single_node_has_a_status_but_no_members(own_server):
     assert run.code == 1 and "is not part of a cluster" in run.err, run
 
 
+@pytest.mark.long
 def test_a_person_is_asked_and_sees_how_far_it_is(own_cluster):
     """On a terminal: a confirmation, and a line that shows the progress."""
     cluster = started(own_cluster())
@@ -625,6 +630,7 @@ def certificates(directory):
     return directory
 
 
+@pytest.mark.long
 def test_certificates_in_the_place_of_tokens(own_cluster, workspace):
     keys = certificates(workspace / "certificates")
     tls = f"{{certificate_file: {keys}/node.pem, private_key_file: {keys}/node.key, client_ca_file: {keys}/ca.pem}}"
@@ -680,6 +686,7 @@ def test_no_proxy_is_taken_from_the_environment(shared):
     assert rustfs_admin("metadata", "status", node=shared.node(1), environment=proxies).code == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["1.2", "1.3"])
 def test_failures_of_tls_are_named_and_are_no_unknown_outcome(tmp_path, version):
     keys = certificates(tmp_path / "certificates")

@@ -96,6 +96,7 @@ def test_a_node_waits_for_the_cluster_and_gets_one_id_however_often_it_asks(own_
     assert node.number == 2 and set(cluster.members()) == {1, 2}
 
 
+@pytest.mark.long
 def test_bad_tokens_and_foreign_directories_are_refused_and_change_nothing(own_sites, own_server):
     other = own_sites(ALONE).start()
     foreign = other.token().read_text()
@@ -148,6 +149,7 @@ def test_a_removed_member_keeps_its_data_although_it_has_a_token(own_sites):
     assert set(cluster.members()) == {1}
 
 
+@pytest.mark.long
 def test_joining_over_tls_needs_the_right_authority(own_sites, tmp_path):
     make_certificate(tmp_path)
     make_certificate(tmp_path, "other-")
@@ -205,6 +207,7 @@ def test_a_spare_replaces_a_dead_voter_but_not_during_a_short_outage_or_a_pause(
     assert get(spare, "/photos/large") == LARGE
 
 
+@pytest.mark.long
 def test_a_reader_serves_large_bodies_leaves_and_comes_back_by_itself(own_sites):
     cluster = own_sites(ALONE).start()
     voter = cluster.node(1)
@@ -296,6 +299,7 @@ def test_a_reader_joins_at_the_address_of_a_dead_one_and_after_a_start_that_no_l
     assert get(reader, "/photos/large") == LARGE
 
 
+@pytest.mark.long
 def test_the_script_starts_two_sites_and_starts_them_again(tmp_path):
     first = free_port_row(9)
     command = [str(each) for each in (ROOT / "script" / "cluster", BINARY, "1+2", tmp_path, first, first + 3, first + 6, "off")]

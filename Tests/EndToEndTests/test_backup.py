@@ -387,6 +387,7 @@ def test_memory_does_not_grow_with_what_is_written(own_cluster):
     assert peak_bytes("restore", "--path", path, "--data-dir", cluster.directory / "restored") < 192 * MIB
 
 
+@pytest.mark.long
 def test_a_file_has_all_that_was_acknowledged_though_its_node_lags(own_cluster):
     cluster = own_cluster()
     cluster.start()
@@ -424,6 +425,7 @@ def test_the_command_writes_one_and_says_what_came_of_it(own_cluster):
     assert absent.code != 0 and "/nowhere/at" in absent.err, absent
 
 
+@pytest.mark.long
 def test_the_command_says_what_a_file_lacks(own_cluster):
     cluster = own_cluster(1)
     node = start(cluster, local(cluster))
@@ -442,6 +444,7 @@ def test_the_command_says_what_a_file_lacks(own_cluster):
     assert told.document["bodies_omitted"] == 3 and told.err == without.err
 
 
+@pytest.mark.long
 def test_a_backup_that_is_restored_on_every_node_gives_one_cluster_or_none(file, own_cluster):
     cluster = own_cluster()
     kept, *others = reversed(cluster.nodes)
@@ -533,6 +536,7 @@ def test_a_survivor_that_has_lost_bodies_gives_a_healthy_cluster_of_the_rest(own
     another.wait_until_equal()
 
 
+@pytest.mark.long
 def test_the_list_of_lost_objects_is_whole_however_long(own_cluster):
     cluster = own_cluster(1)
     node, path = start(cluster, local(cluster)), cluster.directory / "none-left.snap"

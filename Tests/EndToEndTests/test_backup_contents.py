@@ -142,6 +142,7 @@ def test_a_store_that_can_be_read_is_backed_up_whatever_else_it_refuses(make, ou
     assert second in (tmp_path / "rest.snap").read_bytes()
 
 
+@pytest.mark.long
 def test_a_nearly_full_node_is_saved_without_a_copy(make, tmp_path):
     try:
         disk = SmallDisk(tmp_path / "disk")

@@ -60,6 +60,7 @@ def kept(directory, text):
     return "--key-file", directory / "kept"
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("secret", ["configuration", "stopped node", "credentials", "token", "master key"])
 def test_each_secret_of_the_installation_restores_the_keys(lost, own_cluster, tmp_path, secret):
     node = single(own_cluster(1))
@@ -88,6 +89,7 @@ def test_the_file_alone_opens_nothing_and_a_restore_names_the_key(lost, own_clus
     assert_readable(start(node), lost.user)
 
 
+@pytest.mark.long
 def test_inspect_tests_the_kept_keys(lost, tmp_path):
     report = backups.inspect(lost.path)
     assert report["master_key_opens_with"] == ["root secret key", "admin token"] and "keys" not in report
@@ -139,6 +141,7 @@ def test_a_missing_keyring_is_named(own_cluster, tmp_path):
     assert done.returncode == 1 and "keyring key 'main'" in done.stderr, done.stderr
 
 
+@pytest.mark.long
 def test_a_node_that_starts_without_the_master_key_file_does_not_lock_it_out_but_a_rotation_does(own_cluster, tmp_path):
     cluster, path = own_cluster(1), tmp_path / "file.snap"
     node, options = cluster.nodes[0], kept(tmp_path, "the-master-key-of-this-test")

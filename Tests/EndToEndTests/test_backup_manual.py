@@ -274,6 +274,7 @@ def test_everything_returns_after_the_loss_of_all_nodes_and_the_outside_store(fr
     assert not outside.keys()
 
 
+@pytest.mark.long
 def test_restic_forgets_old_backups_but_never_for_a_broken_one(single):
     daily, restore = blocks("With restic")
     single.environment |= {"RESTIC_REPOSITORY": str(single.root / "restic"), "RESTIC_PASSWORD": "for this test"}

@@ -109,6 +109,7 @@ def write_without(node, workspace, preloaded, tmp_path):
     return write
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("option", "features"), [
     ("--to", {"link": ENOSYS, "fsync": EINVAL, "statvfs": 0}),
     ("--path", {"link": EIO, "fsync": ENOTSUP, "fdatasync": EINVAL, "statvfs": ENOSYS}),

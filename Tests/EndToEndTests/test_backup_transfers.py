@@ -148,6 +148,7 @@ def test_a_piped_snapshot_counts_once_confirmed_and_restores_only_if_whole(site)
     site.expect(site.node)
 
 
+@pytest.mark.long
 def test_a_base_from_a_pipe_must_be_whole(site):
     whole = site.run("create", "--to", "-", "--self-contained", "--rate-mib", 1000)
     command = ("create", "--to", site.url("on-a-pipe.snap"), "--base", "-")
@@ -181,6 +182,7 @@ def test_a_pair_in_s3_survives_faults_and_restores_online_and_offline(site, own_
     site.write("/far/claimed")
 
 
+@pytest.mark.long
 def test_damage_in_a_stored_base_is_found_where_it_lies(site, tmp_path):
     full = site.create(site.url("base.snap"), "--self-contained")["path"]
     site.write("/near/added")
@@ -209,6 +211,7 @@ def test_mistaken_locations_are_explained(site):
     site.run("inspect", "--from", "-", "--base", "-", code=64, says="Only one")
 
 
+@pytest.mark.long
 def test_small_outside_bodies_are_fetched_ahead(own, outside, tmp_path):
     own.run("bucket", "place", "--in", "far", "--bucket", "moved", program=[ADMIN_BINARY])
     for number in range(10):
@@ -250,6 +253,7 @@ def test_small_parts_need_no_temporary_directory(site, tmp_path):
     assert backups.inspect(tmp_path / "parts.snap")["id"] == site.last_backup()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("method", ["PUT", "POST"])
 def test_a_refused_part_or_completion_leaves_nothing(site, method):
     with site.leaving_nothing(), site.target.proxy.fault("full", method, "uploadId"):
@@ -341,6 +345,7 @@ def test_a_signal_aborts_the_upload(site):
         end(process, 1, "Interrupted")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("cause", ["reader", "kill", "token"])
 def test_a_broken_pipe_cannot_be_confirmed_and_leaves_no_claim(site, cause):
     with site.leaving_nothing(), site.begin("create", "--to", "-", "--rate-mib", 1) as process:
@@ -359,6 +364,7 @@ def test_a_broken_pipe_cannot_be_confirmed_and_leaves_no_claim(site, cause):
         site.run("confirm", code=1, says="NoSnapshot")
 
 
+@pytest.mark.long
 def test_a_node_that_stops_leaves_no_file(site, tmp_path):
     with site.leaving_nothing():
         process = site.begin("create", "--to", tmp_path, "--rate-mib", 1)

@@ -43,6 +43,7 @@ def closes_connections(client):
     return reply.headers.get("connection") == "close"
 
 
+@pytest.mark.long
 def test_a_rolling_restart_fails_no_request(own_cluster, haproxy):
     cluster = own_cluster()
     add_s3_settings(cluster, drain_settings())
@@ -230,6 +231,7 @@ def overload(disk, tenants, until):
     wait_until(attempt, 120, "the effect of overload")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("writers, wait_ms", [
     (S3Writers, 0),
     (GRPCWriters, 60_000),

@@ -256,6 +256,7 @@ def resident(node):
         return next(int(line.split()[1]) * 1024 for line in file if line.startswith("VmRSS:"))
 
 
+@pytest.mark.long
 def test_clients_that_break_their_word_leave_nothing_behind(cluster, bucket):
     path = f"/{bucket}/key"
     turns = itertools.cycle(itertools.product(BREACHES, cluster.nodes))

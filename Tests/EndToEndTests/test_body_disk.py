@@ -67,6 +67,7 @@ def test_an_idle_leader_with_a_failing_disk_steps_aside_until_the_disk_works_aga
     assert serves(sick, BODY)
 
 
+@pytest.mark.long
 def test_a_hanging_disk_holds_up_neither_the_peers_nor_the_rest_of_its_node(start):
     cluster = start(3)
     leader = cluster.wait_for_leader()

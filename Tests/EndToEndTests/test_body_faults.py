@@ -94,6 +94,7 @@ def put_in_progress(cluster, receiver, path, body):
     return wait_until(attempt, 60, lambda: receiver.log()[-3000:])
 
 
+@pytest.mark.long
 def test_a_client_cannot_leave_tombstones_behind(cluster, path):
     """They are permanent and belong to no account, so only a fault may cause one."""
     node, body = followers(cluster)[0], os.urandom(300 * KIB)
@@ -117,6 +118,7 @@ def test_a_client_cannot_leave_tombstones_behind(cluster, path):
 # Nodes that die or stand still in the middle.
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("victim_role", ["follower", "leader"])
 def test_a_node_that_dies_in_the_middle_of_a_put_gets_the_body_when_it_is_back(cluster, path, victim_role):
     one, other = followers(cluster)
@@ -137,6 +139,7 @@ def test_a_node_that_dies_in_the_middle_of_a_put_gets_the_body_when_it_is_back(c
     assert get(victim, path).body == body
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("rest", [1, 4 * MIB])
 def test_a_put_outlasts_a_rolling_restart_of_the_other_nodes(cluster, path, rest):
     receiver, *others = cluster.nodes
@@ -220,6 +223,7 @@ def test_a_body_whose_proposal_is_lost_is_swept_after_the_grace_time(cluster, pa
     assert any(status(node)["abandoned"] for node in cluster.nodes)
 
 
+@pytest.mark.long
 def test_a_replica_that_stands_still_does_not_slow_a_put_and_catches_up(cluster, path):
     still, receiver = followers(cluster)
     body = os.urandom(50 * MIB)
@@ -278,6 +282,7 @@ def test_a_peer_that_stands_still_does_not_hold_up_a_read(own_cluster):
     wait_for_same_bodies(cluster.nodes, 1)
 
 
+@pytest.mark.long
 def test_a_put_that_wants_all_nodes_fails_without_one_of_them(own_cluster):
     cluster = own_cluster(
         replication={"bodies": settings(), "write_quorum": "all", "request_timeout_ms": REQUEST_TIMEOUT_MILLISECONDS}).start()
@@ -334,6 +339,7 @@ DAMAGES = {
 IN_BLOCKS = ("first block", "middle block", "last block", "several blocks")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("damage", DAMAGES)
 def test_a_damaged_file_is_never_served_and_is_put_right(cluster, path, damage):
     body = os.urandom(BODY_BYTES)
@@ -360,6 +366,7 @@ def test_a_damaged_file_is_never_served_and_is_put_right(cluster, path, damage):
             assert metric(node, "repaired_total") == after["repaired"]
 
 
+@pytest.mark.long
 def test_reading_one_lost_file_brings_the_others_back(own_cluster):
     cluster = own_cluster(replication={"bodies": settings()}).start()
     node = cluster.nodes[0]
@@ -372,6 +379,7 @@ def test_reading_one_lost_file_brings_the_others_back(own_cluster):
     wait_for_same_bodies(cluster.nodes, 3)
 
 
+@pytest.mark.long
 def test_a_large_transfer_goes_on_over_many_damaged_blocks(cluster, path):
     body = os.urandom(LARGE_BYTES)
     assert put(cluster.nodes[0], path, body).status == 200
@@ -575,6 +583,7 @@ RESERVED_BYTES = 16 * MIB
 RECORDS_ONLY_BYTES = 24 * MIB
 
 
+@pytest.mark.long
 def test_full_disks(own_cluster, small_disks):
     cluster = own_cluster(
         data_directories={number: disk.path / "data" for number, disk in small_disks.items()},

@@ -3,6 +3,7 @@
 import json
 import subprocess
 
+import pytest
 from releases import ARCHIVES, Archived
 from support.admin import rustfs_admin
 from support.backups import create
@@ -118,6 +119,7 @@ def test_a_user_that_is_missing_after_an_upgrade_needs_a_new_secret(tmp_path):
         cluster.close()
 
 
+@pytest.mark.long
 def test_an_item_is_removed_when_the_last_node_that_had_it_is_replaced(own_cluster):
     cluster = own_cluster(1, raft={"election_timeout_ms": 1000})
     (old,) = cluster.nodes

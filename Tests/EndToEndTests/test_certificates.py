@@ -148,6 +148,7 @@ def test_unusable_files_are_reported_and_change_nothing(node):
     assert node.serials() == [new.serial] * 4 and node.metric("reload_failing", "s3") == 0
 
 
+@pytest.mark.long
 def test_a_doubtful_renewal_waits_for_a_signal(node):
     def naming(host):
         return node.issuer.issue(extensions=f"{LOOPBACK},DNS:{host}\nextendedKeyUsage=clientAuth,serverAuth")
@@ -173,6 +174,7 @@ def test_a_doubtful_renewal_waits_for_a_signal(node):
     assert node.serials()[0] == stranger.serial
 
 
+@pytest.mark.long
 def test_the_authorities_of_other_services_are_followed(own_server, make_outside, tmp_path):
     old, new = Certificate(tmp_path, "private", days=(-300, 3)), Certificate(tmp_path, "private")
     first, second = old.issue(), new.issue()
@@ -229,6 +231,7 @@ def test_a_removed_authority_admits_nobody_even_with_a_session_ticket(node, tmp_
             administer(ticket)
 
 
+@pytest.mark.long
 def test_operators_see_when_the_loaded_certificates_expire(node, tmp_path):
     ending = node.root.issue("ending", (-300, 5), AUTHORITY)
     retired, renewed = Certificate(tmp_path, "retired", days=(-300, -1)), Certificate(tmp_path, "root", days=(-300, 2), key_of=node.root)

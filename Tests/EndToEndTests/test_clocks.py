@@ -121,6 +121,7 @@ def test_a_cluster_that_starts_days_ahead_expires_nothing_and_keeps_no_wrong_tim
     assert_dated_now(cluster.nodes[0], "later")
 
 
+@pytest.mark.long
 def test_one_wrong_clock_of_three_dates_nothing(own_cluster, library):
     cluster = own_cluster(3)
     clocks = with_clocks(cluster, library)

@@ -159,6 +159,7 @@ def test_followers_know_how_all_nodes_are(cluster):
     all_see(cluster.nodes, healthy, 4)
 
 
+@pytest.mark.long
 def test_a_member_whose_disk_was_wiped_is_called_failed(own_cluster):
     cluster = own_cluster().start()
     wiped = next(node for node in cluster.nodes if node is not cluster.wait_for_leader())
@@ -488,6 +489,7 @@ def test_the_script_ends_when_a_node_cannot_start(tmp_path):
     assert "ready" not in ended.stdout
 
 
+@pytest.mark.long
 def test_ctrl_c_ends_all_nodes_of_the_script(tmp_path):
     s3_port = free_port_row(3 * 4)
     admin_port, peer_port = s3_port + 3, s3_port + 6

@@ -71,6 +71,7 @@ def bytes_per_connection(server, use):
         return (sizes[1] - sizes[0]) // 100
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("tls", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_an_idle_connection_does_not_keep_the_buffers_of_its_transfers(start, tls):
     server, body = start(tls), os.urandom(2 * MIB)
@@ -85,6 +86,7 @@ def test_an_idle_connection_does_not_keep_the_buffers_of_its_transfers(start, tl
     assert bytes_per_connection(server, use) < (300_000 if tls else 120_000)
 
 
+@pytest.mark.long
 def test_an_idle_grpc_connection_does_not_keep_the_buffers_of_its_input(start):
     server = start(tls=True)
 
@@ -182,6 +184,7 @@ def test_a_watch_counts_its_buckets(start):
     wait_until(lambda: pools(server)["calls"] == 0, 30, lambda: pools(server))
 
 
+@pytest.mark.long
 def test_a_contenders_watch_does_not_keep_the_keys_of_the_queue(start):
     server = start()
     own, store = client(server), Store(server.grpc_address)
@@ -232,6 +235,7 @@ def test_many_headers_of_a_call_count(start):
         wait_until(lambda: pools(server)["calls"] > 60_000, 30, lambda: pools(server))
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("encrypted", [False, True])
 def test_a_stalled_download_keeps_little_more_than_is_counted(start, own_server, tmp_path, encrypted):
     own_server.configuration = write_configuration(tmp_path / "keys.yaml", encryption_section(tmp_path / "keyring"))
@@ -270,6 +274,7 @@ def allocated_per_stalled_connection(server, connections, request):
     return (allocated_bytes() - before) // len(connections)
 
 
+@pytest.mark.long
 def test_short_responses_behind_a_large_one_do_not_each_keep_its_tls_buffer(start):
     server = start(tls=True)
     assert client(server).request("PUT", "/bucket/large", body=bytes(58_000)).status == 200

@@ -108,6 +108,7 @@ def test_signing_in_and_out(console, node):
     assert all(url.startswith(node.console_url) for url in asked)
 
 
+@pytest.mark.long
 def test_a_provider_signs_in_whom_a_role_trusts(console, node, provider, bucket):
     iam = make_client(node, service="iam")
     for role, user, policy in (("admins", "boss", "admin"), ("staff", "carol", "AmazonS3ReadOnlyAccess")):
@@ -162,6 +163,7 @@ def test_files_and_folders_are_dropped_and_deleted(console, node, s3, tmp_path):
     assert sorted(contents(s3, "photos")) == ["notes.txt", "tour/not shown"]
 
 
+@pytest.mark.long
 def test_a_folder_is_read_as_it_is_scrolled(console, node, bucket):
     put_many(node.s3_port, bucket, [f"k{number:03}" for number in range(350)])
     console.sign_in(node, page=f"folder?bucket={bucket}")
@@ -196,6 +198,7 @@ def test_objects_are_shown_and_nothing_of_them_runs(console, node, s3, bucket):
     assert link.startswith(node.s3_url) and "X-Amz-Expires=600&" in link and requests.get(link).text == script
 
 
+@pytest.mark.long
 def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versioned):
     s3.put_object(Bucket=versioned, Key="list.txt", Body="milk\neggs\nbread\n")
     # The page takes whole seconds.
@@ -245,6 +248,7 @@ def test_versions_are_compared_undeleted_and_rewound(console, node, s3, versione
     assert [version["Key"] for version in s3.list_object_versions(Bucket=versioned)["Versions"]] == ["list.txt.locked"]
 
 
+@pytest.mark.long
 def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
     s3.put_object(Bucket=bucket, Key="public/a", Body="open")
     s3.create_multipart_upload(Bucket=bucket, Key="left over")
@@ -284,6 +288,7 @@ def test_the_forms_of_a_bucket_make_its_documents(console, node, s3, bucket):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
+@pytest.mark.long
 def test_a_policy_with_an_unknown_action_has_a_warning(console, node):
     def document(action):
         return json.dumps({"Statement": {"Effect": "Allow", "Action": action, "Resource": "*"}})
@@ -297,6 +302,7 @@ def test_a_policy_with_an_unknown_action_has_a_warning(console, node):
     console.sees("Did you mean s3:GetObject?")
 
 
+@pytest.mark.long
 def test_a_user_gets_a_folder_and_loses_the_key(console, browser, cluster, node, s3, bucket):
     s3.put_object(Bucket=bucket, Key="dana/hers")
     console.sign_in(node, page="policies")
@@ -443,6 +449,7 @@ def test_the_problem_of_another_member_is_named(console, own_cluster):
     expect(console.page.locator("body")).not_to_contain_text("All is well")
 
 
+@pytest.mark.long
 def test_a_snapshot_is_written_and_restored(console, node, s3, bucket, tmp_path):
     console.sign_in(node, page="snapshots")
     for title in ("Create", "Restore"):
@@ -522,6 +529,7 @@ def test_the_leader_dies_during_an_upload_and_is_replaced(console, own_cluster, 
     console.sees("This node is not responding")
 
 
+@pytest.mark.long
 def test_after_many_wrong_keys_only_a_known_browser_signs_in(console, own_server):
     server = own_server.start()
     console.sign_in(server)

@@ -37,6 +37,7 @@ def s3(node):
     return make_client(node)
 
 
+@pytest.mark.long
 def test_buckets_are_sorted_by_their_figures(console, node):
     alice = make_client(node, "alice")
     for name, sizes in {"few": [2000], "many": [300] * 3, "open": []}.items():
@@ -100,6 +101,7 @@ def test_editing_a_lifecycle_rule_keeps_the_rest(console, node, s3, bucket):
     console.sees("05:30:00, by the rule “all of it”")
 
 
+@pytest.mark.long
 def test_a_tenant_sees_what_a_rule_would_delete_before_it_is_saved(console, node):
     bob = make_client(node, "bob")
     bob.create_bucket(Bucket="previewed")
@@ -138,6 +140,7 @@ def test_a_tenant_sees_what_a_rule_would_delete_before_it_is_saved(console, node
     bob.delete_bucket(Bucket="previewed")
 
 
+@pytest.mark.long
 def test_transitions_survive_the_editor_and_never_become_expirations(console, node, s3, bucket):
     rule = {
         "ID": "cool", "Status": "Disabled", "Filter": {"Prefix": "logs/"}, "Transitions": [{"Days": 0, "StorageClass": "GLACIER"}],
@@ -161,6 +164,7 @@ def test_transitions_survive_the_editor_and_never_become_expirations(console, no
     assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [rule]
 
 
+@pytest.mark.long
 def test_a_bucket_moves_to_an_outside_store_whose_loss_is_shown(console, node, s3, bucket, far):
     s3.put_object(Bucket=bucket, Key="large", Body=bytes(200_000))
     console.sign_in(node, page=f"settings?bucket={bucket}")
@@ -193,6 +197,7 @@ def test_a_restored_version_keeps_its_storage_class_and_encryption(console, node
     assert (restored.get("StorageClass"), restored.get("ServerSideEncryption")) == ("GLACIER", "AES256")
 
 
+@pytest.mark.long
 def test_lifecycle_is_paused_and_resumed(console, node, s3, bucket):
     console.sign_in(node, page="lifecycle")
     console.press("Pause")
@@ -208,6 +213,7 @@ def test_lifecycle_is_paused_and_resumed(console, node, s3, bucket):
     console.sees("123 B", console.row(bucket))
 
 
+@pytest.mark.long
 def test_a_version_is_locked_and_says_why_it_stays(console, node, s3):
     console.sign_in(node, page="buckets")
     console.press("Create bucket")
@@ -249,6 +255,7 @@ def test_a_version_is_locked_and_says_why_it_stays(console, node, s3):
     console.sees("Nobody can delete it before then")
 
 
+@pytest.mark.long
 def test_a_bucket_gets_a_lock_an_encryption_and_a_quota(console, node, s3):
     s3.create_bucket(Bucket="vault")
     console.sign_in(node, page="settings?bucket=vault")
@@ -325,6 +332,7 @@ def test_a_user_is_disabled_and_enabled_without_old_sessions(console, node):
         by_session.list_buckets()
 
 
+@pytest.mark.long
 def test_external_objects_are_explained_and_a_lease_is_revoked(console, node, s3):
     store = Store(node.grpc_address)
 

@@ -96,6 +96,7 @@ def test_a_selection_and_a_folder_are_downloaded(console, node, s3, bucket):  # 
     console.inspect("download-refused")
 
 
+@pytest.mark.long
 def test_the_conditions_of_policies_see_the_browser(console, own_server, tmp_path):  # noqa: F811
     secured = Secured(own_server, tmp_path)
     console.sign_in(own_server, KEYS)
@@ -135,6 +136,7 @@ def test_every_object_is_unpacked_inside_the_folder(node, s3, bucket, tmp_path):
     assert {path: (tmp_path / "out" / path).read_bytes() for path in files} == files
 
 
+@pytest.mark.long
 def test_a_folder_of_several_pages_has_a_record_for_each_read(node, bucket):
     keys = [f"k{number:04}" for number in range(1100)]
     put_many(port(node), bucket, keys, b"0123456789" * 10)
@@ -189,6 +191,7 @@ def test_a_ticket_opens_only_its_archive_and_ends_with_its_key(node, s3, bucket)
     assert fetch(node, checked).status_code == 401
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("code", ["NoSuchKey", "ObjectChanged", "AccessDenied"])
 def test_a_failure_midway_breaks_the_download_off(node, s3, bucket, code):
     s3.put_object(Bucket=bucket, Key="a", Body=STALLING)
@@ -208,6 +211,7 @@ def test_a_failure_midway_breaks_the_download_off(node, s3, bucket, code):
     assert (record["operation"], record["error"], record["broken_off"]) == ("download-archive", code, True)
 
 
+@pytest.mark.long
 def test_an_account_cannot_take_all_downloads(own_server):
     server = own_server.start()
     for account in ("root", "alice"):
@@ -263,6 +267,7 @@ def test_a_follower_sends_as_many_objects_as_the_limit_allows(own_cluster):
     assert files == {str(number): b"1" for number in range(100_000)}
 
 
+@pytest.mark.long
 def test_a_folder_is_sorted_beyond_the_rows_that_are_shown(console, node, s3, bucket):  # noqa: F811
     s3.put_object(Bucket=bucket, Key="oldest", Body="22")
     for key in ("sub/k", "zoo/k"):
@@ -294,6 +299,7 @@ def test_a_folder_that_is_too_large_to_sort_says_so(console, own_server):  # noq
     console.sees("Only the first 10,000 names of this folder are sorted")
 
 
+@pytest.mark.long
 def test_the_totals_count_only_what_the_user_may_list(console, own_server):  # noqa: F811
     s3 = make_client(own_server.start())
     for name, sizes in {"first": [1000, 500], "second": [500], "secret": [70_000]}.items():

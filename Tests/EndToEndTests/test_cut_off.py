@@ -43,6 +43,7 @@ def cut_off(node, still_hears):
         node.cluster.wait_until_ready()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("role", ["leader", "follower that still hears"])
 def test_a_node_that_is_cut_off_sends_its_clients_away(cluster, role):
     leader = cluster.wait_for_leader()
@@ -176,6 +177,7 @@ def test_clients_learn_the_endpoints_that_members_have_now(cluster):
     expect(first.grpc_address, second.output_path.read_text().partition("gRPC endpoint: ")[2].split()[0])
 
 
+@pytest.mark.long
 def test_clients_learn_no_member_of_another_site(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 2}).start()
 

@@ -88,6 +88,7 @@ def site(tmp_path):
         each.cluster.close()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine, count", [("local", 3), ("replicated", 5)])
 def test_a_directory_that_is_missing_empty_foreign_or_older_is_refused(site, tmp_path, engine, count):
     settings = list(PLACES)[:count]
@@ -110,6 +111,7 @@ def test_a_directory_that_is_missing_empty_foreign_or_older_is_refused(site, tmp
     assert own.start().has("first") and own.has("second")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 def test_a_copy_of_a_running_node_is_older_once_it_has_stopped(site, tmp_path, engine):
     own = site(engine).put("first")
@@ -119,6 +121,7 @@ def test_a_copy_of_a_running_node_is_older_once_it_has_stopped(site, tmp_path, e
     own.refuses("mx_path", "is older")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 def test_a_copy_that_replaces_the_bodies_of_a_running_node_takes_no_writes(site, tmp_path, engine):
     own = site(engine).put("first")
@@ -145,6 +148,7 @@ def test_an_old_store_is_refused_after_a_stop_with_a_replaced_start_counter(site
     own.refuses("kv_path", "is older")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ["local", pytest.param("replicated", marks=pytest.mark.long)])
 def test_a_worker_fails_until_the_bodies_are_back_in_place(site, tmp_path, engine):
     own = site(engine).put("first")
@@ -192,6 +196,7 @@ def test_uploads_survive_the_removal_of_the_empty_temporary_directory(site, tmp_
     assert not list(root.iterdir())
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 def test_a_lost_start_counter_can_be_accepted(site, engine):
     own = site(engine).put("first")
@@ -207,6 +212,7 @@ def test_a_lost_start_counter_can_be_accepted(site, engine):
     assert own.body_count() == 3
 
 
+@pytest.mark.long
 def test_an_accepted_old_copy_of_the_bodies_does_not_overwrite_newer_ones(own_cluster, tmp_path):
     cluster = own_cluster().start()
     node = cluster.nodes[0]
@@ -290,6 +296,7 @@ def test_an_accepted_old_store_deletes_nothing_and_the_right_one_can_come_back(s
         own.stop()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 def test_implausibly_many_orphans_are_kept_until_the_operator_gives_them_up(site, engine):
     own, other = site(engine).put("first"), site().put(*range(40))

@@ -71,6 +71,7 @@ def test_one_node_examines_all_others_with_or_without_a_quorum(own_cluster, tmp_
     assert rustfs_admin("doctor", node=second).code == 69
 
 
+@pytest.mark.long
 def test_credentials_that_differ_are_named_without_a_hash(own_cluster, tmp_path):
     cluster = own_cluster(2, raft=CALM)
     token = tmp_path / "token"

@@ -302,6 +302,7 @@ def test_a_version_never_takes_the_name_of_a_key(site, tmp_path):
     assert files(tmp_path) == site.objects("tilde")
 
 
+@pytest.mark.long
 def test_one_file_goes_to_a_new_relative_directory_and_mistakes_get_a_hint(site, tmp_path, monkeypatch):
     saved = site.fill("hints", {"tour/map": b"map"})
     site.fill("unfit", {"/absolute": b"12345"})
@@ -408,6 +409,7 @@ def test_a_differential_backup_in_s3_is_read_only_where_needed(workspace, outsid
         assert files(tmp_path) == site.objects("many")
 
 
+@pytest.mark.long
 def test_a_wrong_server_or_authority_gets_advice(make_outside, tmp_path):
     authority = Certificate(tmp_path, "private")
     certificate = authority.issue()
@@ -420,6 +422,7 @@ def test_a_wrong_server_or_authority_gets_advice(make_outside, tmp_path):
         assert "NoSuchBucket" in said and "--s3-endpoint" in said and "create the bucket" not in said
 
 
+@pytest.mark.long
 def test_another_node_takes_encrypted_objects_only_with_their_key(site, workspace, tmp_path):
     saved = site.fill("secrets", {"secret": os.urandom(LARGE)}, ServerSideEncryption="AES256")
     path = site.back_up()
@@ -435,6 +438,7 @@ def test_another_node_takes_encrypted_objects_only_with_their_key(site, workspac
         assert other.s3.head_object(Bucket="secrets", Key="secret")["ServerSideEncryption"] == "AES256"
 
 
+@pytest.mark.long
 def test_a_preview_notices_an_outside_store_that_the_node_lacks(site, workspace, outside):
     with running(workspace / "placed", stores_section(outside)) as placed:
         placed.s3.create_bucket(Bucket="placed")
@@ -502,6 +506,7 @@ def test_a_cluster_reads_outside_bodies_and_keeps_what_is_written_meanwhile(own_
     assert site.objects("history") == {"plain": b"newest"}
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("release", RELEASES)
 def test_backups_of_earlier_releases_give_their_objects(release, tmp_path):
     recorded = unpack(ARCHIVES / f"{release}-cluster.tar.xz", tmp_path)

@@ -80,6 +80,7 @@ def test_a_node_that_missed_the_promotion_asks_what_to_abandon_and_can_do_withou
     put(old, "/docs/after")
 
 
+@pytest.mark.long
 def test_an_abandoned_cluster_loses_although_its_clock_was_ahead(own_sites, tmp_path):
     cluster = own_sites({"east": 1}, standby={"west": 1}).start()
     old, new = cluster.nodes

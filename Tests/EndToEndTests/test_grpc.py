@@ -212,6 +212,7 @@ def test_list_then_watch_misses_nothing(store, bucket):
             bucket, *(("delete", messages.DeleteObjectRequest(bucket=bucket, key=key)) for key in keys[start : start + 500])))
 
 
+@pytest.mark.long
 def test_many_watchers_are_told_the_same(store, bucket):
     """They share what is read of the feed, wherever each begins."""
 

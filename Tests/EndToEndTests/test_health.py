@@ -118,6 +118,7 @@ def test_a_clone_and_a_rollback_are_named(own_cluster, tmp_path):
     wait_for_problem("rolled_back", member, [leader, third])
 
 
+@pytest.mark.long
 def test_all_addresses_change_at_once(own_cluster):
     cluster = own_cluster().start()
     client = cluster.nodes[0].client()

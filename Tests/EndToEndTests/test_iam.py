@@ -187,6 +187,7 @@ def sample(shape, names):
     return {"string": text, "blob": b"x", "boolean": True, "timestamp": 0}.get(shape.type_name, 1)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("target, source, version", [("closed", "open", None), ("open", "closed", None), ("open", "closed", "null")])
 def test_a_key_for_one_prefix_does_nothing_else(server, s3, iam, user, bucket, target, source, version):
     name, keys = user

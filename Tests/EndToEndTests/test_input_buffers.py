@@ -134,6 +134,7 @@ def test_pipelined_refusals(server):
     assert most < 2 * MIB
 
 
+@pytest.mark.long
 def test_uploads_behind_downloads_do_not_wait_for_ever(server):
     assert LightClient(server.address[1]).request("PUT", "/input/large", body=bytes(4 * MIB)).status == 200
     upload = chunked_put(server, "k") + b"50000\r\n" + bytes(0x50000) + b"\r\n0\r\n\r\n"

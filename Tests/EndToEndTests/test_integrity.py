@@ -81,6 +81,7 @@ def test_only_a_deep_verification_sees_a_lost_record_in_the_leader(own_cluster):
     assert_whole(cluster)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("finder", ["verify", "read"])
 def test_rot_in_a_file_of_a_running_node_is_found_and_repaired(own_cluster, finder):
     cluster = filled(own_cluster(replication={"bodies": "{scrub_period: 0}"}))
@@ -146,6 +147,7 @@ def diverged(own_cluster):
     return intact.start()
 
 
+@pytest.mark.long
 def test_a_node_that_a_leader_contradicts_stops_for_good_and_its_data_can_be_saved(diverged, tmp_path):
     def is_stopped():
         return "diverged" in (diverged.status() or {}).get("reason", "")

@@ -207,6 +207,7 @@ def test_a_watch_of_creations_gets_the_body_of_a_registration_that_was_tagged(cl
     watch.cancel()
 
 
+@pytest.mark.long
 def test_only_the_dead_lease_expires_while_leadership_keeps_moving(cluster, store, open_stream):
     renew = open_stream(store)
     live, dead = hold(store, "live", 5000), hold(store, "dead", 5000)
@@ -249,6 +250,7 @@ def test_a_lease_survives_the_leader_and_a_restart_of_all(cluster, open_stream):
     cluster.wait_until_ready()
 
 
+@pytest.mark.long
 def test_keep_alives_go_on_while_the_disk_is_too_full_to_end_a_lease(start_on_small_disk, open_stream):  # noqa: F811
     node, _, disk = start_on_small_disk("local", reserved_bytes=256 * MIB, leaving=260 * MIB)
     store = Store(node.grpc_address)

@@ -144,6 +144,7 @@ def test_a_bucket_is_shown_with_its_size_and_settings(node):
     assert not ask(node, "GET", "/buckets/rich/info")[1]["public"]
 
 
+@pytest.mark.long
 def test_the_list_of_buckets_goes_on_after_a_page(own_server):
     node, names = started(own_server), [f"b{number:04}" for number in range(1001)]
     client = LightClient(node.address[1], timeout=60)

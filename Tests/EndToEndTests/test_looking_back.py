@@ -128,6 +128,7 @@ def test_what_cannot_be_answered_is_refused(cluster):
     assert looking.get_object(Bucket="refused", Key="l")["Body"].read() == b"2"
 
 
+@pytest.mark.long
 def test_it_needs_the_rights_to_versions(cluster):
     node = cluster.nodes[2]
     s3 = client(node)

@@ -24,6 +24,7 @@ def newest(node, name="*.log"):
     return max(node.data.glob(f"metadata/kv/{name}"))
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine, name", [("local", "*.log"), ("local", "MANIFEST-*"), ("replicated", "MANIFEST-*")])
 def test_a_log_that_has_lost_records_is_refused(own_cluster, engine, name):
     node = fill(make(own_cluster, engine))
@@ -63,6 +64,7 @@ def replace(files):
         temporary.rename(file)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("ending", ["kill", "stop"])
 @pytest.mark.parametrize("kind", ["deleted", "emptied", "replaced"])
 def test_the_next_write_or_a_clean_stop_saves_the_writes_of_a_lost_log(own_cluster, kind, ending):
@@ -93,6 +95,7 @@ def test_nothing_is_acknowledged_after_copies_have_replaced_the_store(own_cluste
     assert is_whole(node) if is_complete else is_refused(node)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("ending", ["kill", "stop"])
 def test_the_next_write_or_a_clean_stop_notices_an_older_copy_of_the_raft_log(own_cluster, ending):
     node = fill(make(own_cluster, "replicated"))
@@ -255,6 +258,7 @@ def test_an_accepted_loss_keeps_the_bodies(own_cluster, names):
     assert len(bodies) == 2 and all(body.exists() for body in bodies)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("kind", ["outdated", "torn", "empty"])
 def test_an_unusable_record_of_lengths_is_replaced(own_cluster, kind):
     node = fill(make(own_cluster))
@@ -287,6 +291,7 @@ def salvage(node, path):
     assert offline(node, "restore", "--from", path).returncode == 0
 
 
+@pytest.mark.long
 def test_a_node_stops_when_its_raft_log_is_deleted_and_its_state_can_be_saved(own_cluster, tmp_path):
     node = fill(make(own_cluster, "replicated"))
     assert is_whole(node)
@@ -299,6 +304,7 @@ def test_a_node_stops_when_its_raft_log_is_deleted_and_its_state_can_be_saved(ow
     assert is_whole(node)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("ending", ["kill", "stop"])
 def test_an_older_copy_of_the_last_segment_is_refused(own_cluster, tmp_path, ending):
     node = fill(make(own_cluster, "replicated"))

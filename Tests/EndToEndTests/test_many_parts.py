@@ -53,6 +53,7 @@ def test_the_next_leader_releases_the_parts_of_a_deleted_object(cluster):
     assert value(page(node), "rustfs_metadata_apply_entry_duration_seconds_count") > 0
 
 
+@pytest.mark.long
 def test_a_backup_restores_after_the_parts_that_were_waiting_in_it_are_gone(cluster):
     node, path, file = cluster.wait_for_leader(), "/parts/kept", cluster.directory / "waiting.snap"
     assert bodies.put(node, "/parts", b"").status == 200

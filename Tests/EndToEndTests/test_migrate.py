@@ -202,6 +202,7 @@ def test_what_minio_denies_is_denied_for_versions_and_under_any_name(source, ser
     assert set(failed) == {"key rootservice", "key annnarrow"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("file, entry", [("user_mappings", "ann"), ("svcaccts", "annservice")])
 def test_rights_that_the_source_has_taken_back_are_reported(source, server, tmp_path, file, entry):
     bucket, export = f"revoked-{entry}", shutil.copytree(EXPORT, tmp_path / "export")
@@ -215,6 +216,7 @@ def test_rights_that_the_source_has_taken_back_are_reported(source, server, tmp_
     assert {"user ann", "user ben", f"{bucket}?policy"} <= set(failures(report))
 
 
+@pytest.mark.long
 def test_a_key_that_the_source_has_changed_or_disabled_does_not_go_on_unreported(source, server, tmp_path):
     export = shutil.copytree(EXPORT, tmp_path / "export")
     fill(source, "rotated", [("k", b"1")])
@@ -234,6 +236,7 @@ def test_the_page_of_a_proxy_does_not_pass_for_a_bucket_without_versions(source,
     assert list(failures(migrate(source, server, "proxied", code=1))) == ["proxied"]
 
 
+@pytest.mark.long
 def test_exit_codes_tell_what_is_wrong(source, server, s3, tmp_path):
     command = arguments(source, server, "absent")
     run = rustfs_admin(*command)

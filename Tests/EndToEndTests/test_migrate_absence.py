@@ -71,6 +71,7 @@ def test_a_wrong_listing_does_not_cut_the_history_of_a_key(source, switch, own_s
     assert [history(s3, "cut", key) for key in keys] == [[b"1", b"2", b"3"]] * 3
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("change", "versioned"), [(empty, False), (short, True)])
 def test_a_run_with_a_wrong_listing_fails(source, server, change, versioned):
     bucket = f"listed-{change.__name__}"
@@ -116,6 +117,7 @@ def test_headers_without_the_legal_hold_do_not_lift_it(source, server, s3):
     assert not wrong and s3.head_object(Bucket="still-held", Key="k")["ObjectLockLegalHoldStatus"] == "ON"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("days", [0, 3650])
 def test_the_advice_after_a_short_history_leads_to_all_versions(source, server, s3, days):
     bucket = f"advised-{days}"
@@ -142,6 +144,7 @@ def test_a_stale_listing_fails_the_final_run(source, server, s3):
     assert read(s3, "stale", "k") == b"new"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("answer", [(200, b"<Tagging/>"), (501, b"<Error><Code>NotImplemented</Code></Error>")])
 def test_tags_that_are_withheld_once_are_still_copied(source, server, switch, own_server, answer):
     bucket = f"withheld-{answer[0]}"
@@ -153,6 +156,7 @@ def test_tags_that_are_withheld_once_are_still_copied(source, server, switch, ow
         assert b"secret" in raw(target, "GET", f"/{bucket}/k?tagging").body
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("wrong", [0, 1])
 def test_an_early_date_does_not_excuse_a_short_listing(source, server, wrong):
     bucket, listings = f"early-{wrong}", []
@@ -198,6 +202,7 @@ def test_one_answer_like_minios_does_not_weaken_a_denial(source, server):
     assert json.loads(raw(server, "GET", "/dialect?policy").body) == json.loads(document)
 
 
+@pytest.mark.long
 def test_an_unreadable_old_version_does_not_leave_an_older_one_current(source, server, s3):
     fill(source, "archived", [("k", b"first"), ("k", b"second"), ("k", b"third")], versioned=True)
     misanswer(source, "versions=", lambda body: short(short(body)[1]))
@@ -225,6 +230,7 @@ def fill_with_hold(source, bucket, bodies, held, pause):
         write(source, bucket, [("k", body)], ObjectLockLegalHoldStatus="ON" if place == held else "OFF", ChecksumAlgorithm="CRC32")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("pause", [0, 1])
 def test_a_hold_does_not_move_to_a_version_with_the_same_content(source, server, s3, pause):
     bucket = f"twins-{pause}"
@@ -237,6 +243,7 @@ def test_a_hold_does_not_move_to_a_version_with_the_same_content(source, server,
     assert not (pause and found[0])
 
 
+@pytest.mark.long
 def test_new_tags_do_not_cost_a_version_its_hold(source, server, s3):
     fill_with_hold(source, "retagged", [b"same"] * 2, held=1, pause=0)
     migrate(source, server, "retagged")
@@ -245,6 +252,7 @@ def test_new_tags_do_not_cost_a_version_its_hold(source, server, s3):
     assert holds(s3, "retagged")[:2] == [False, True]
 
 
+@pytest.mark.long
 def test_a_history_that_is_copied_again_survives_a_false_404_and_lifts_the_first_hold(source, server, s3):
     fill_with_hold(source, "again", [b"first", b"second"], held=1, pause=1)
     migrate(source, server, "again")
@@ -257,6 +265,7 @@ def test_a_history_that_is_copied_again_survives_a_false_404_and_lifts_the_first
     assert not any(holds(s3, "again"))
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("unreadable", [b"first", b"second"])
 def test_an_unreadable_version_leaves_the_current_copy_in_place_and_lets_it_be_held(source, server, s3, unreadable):
     bucket = f"unreadable-{unreadable.decode()}"
@@ -281,6 +290,7 @@ def test_a_listing_without_the_held_version_does_not_lift_its_hold(source, serve
     assert holds(s3, "unlisted-hold") == [False, True]
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("pause", "days"), [(0, 0), (1, 0), (0, 3650)])
 def test_the_copy_of_a_later_version_does_not_stand_for_an_earlier_one(source, server, s3, pause, days):
     bucket = f"stand-in-{pause}-{days}"
@@ -298,6 +308,7 @@ def test_the_copy_of_a_later_version_does_not_stand_for_an_earlier_one(source, s
         assert [s3.head_object(**version)["Metadata"]["name"] for version in versions(s3, bucket)] == ["b", "a", "b"]
 
 
+@pytest.mark.long
 def test_a_version_that_the_source_has_rolled_back_does_not_stay_current(source, server, s3):
     fill(source, "rolled-back", [], versioned=True)
     for name in "ab":
@@ -308,6 +319,7 @@ def test_a_version_that_the_source_has_rolled_back_does_not_stay_current(source,
     assert s3.head_object(Bucket="rolled-back", Key="k")["Metadata"] == {"name": "a"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("versioned", [False, True])
 def test_an_object_that_was_written_again_does_not_keep_its_old_date(source, server, s3, versioned):
     bucket = f"renewed-{int(versioned)}"
@@ -334,6 +346,7 @@ def make_old_copy(source, server, s3, bucket, date="2020-01-01T00:00:00.000Z", b
     s3.meta.events.unregister("before-sign.s3.PutObject", backdate)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("later", [[], [("k", b"newer")]])
 def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
     bucket = f"outdated-{len(later)}"
@@ -343,6 +356,7 @@ def test_a_much_older_copy_does_not_count_as_present(source, server, s3, later):
     assert [migrate(source, server, bucket, "--overwrite")["copied"] for _ in range(2)] == [1 + len(later), 0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("refused", "newest"), [("headers", b"newer"), ("body", b"same")])
 def test_an_unreadable_version_does_not_leave_a_much_older_copy_current(source, server, s3, refused, newest):
     bucket = f"outdated-{refused}"
@@ -378,6 +392,7 @@ def set_clock(source, modified, lead):
         {"last-modified": formatdate(modified, usegmt=True), "date": formatdate(time.time() + lead, usegmt=True)})
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("lead", [0, 300])
 def test_a_date_in_the_future_adds_no_version(source, server, s3, lead):
     bucket = f"ahead-{lead}"

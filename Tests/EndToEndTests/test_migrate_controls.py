@@ -74,6 +74,7 @@ def times(s3, bucket):
     return {each["Key"]: each["LastModified"] for each in s3.list_objects_v2(Bucket=bucket).get("Contents", [])}
 
 
+@pytest.mark.long_but_first
 @both_ways
 def test_copies_keep_their_time_and_lock_and_the_default_retention_does_not_lock_them_anew(source, server, way):
     bucket = f"locks-{way}"
@@ -98,6 +99,7 @@ def test_copies_keep_their_time_and_lock_and_the_default_retention_does_not_lock
     assert {key: lock(s3, bucket, key) for key in expected} == expected
 
 
+@pytest.mark.long
 def test_a_later_run_follows_the_locks_of_the_source(source, server):
     s3, bucket, later = make_client(server), "relocked", UNTIL.replace(year=2091)
     fill(source, bucket, [("a", b"1"), ("b", b"2")], locked=True)
@@ -139,6 +141,7 @@ def test_nothing_is_locked_or_expired_while_bytes_or_locks_are_in_doubt(source, 
     assert s3.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [EXPIRY]
 
 
+@pytest.mark.long_but_first
 @both_ways
 def test_copies_are_encrypted_like_their_originals_or_else_by_the_default(source, server, way):
     bucket, secret = f"encrypted-{way}", b"nobody must find these bytes"
@@ -159,6 +162,7 @@ def test_copies_are_encrypted_like_their_originals_or_else_by_the_default(source
     assert not [path for path in server.data.rglob("*") if path.is_file() and secret in path.read_bytes()]
 
 
+@pytest.mark.long
 @both_ways
 def test_objects_whose_keys_are_missing_are_reported_and_not_stored(source, own_server, way):
     bucket = f"keyless-{way}"
@@ -174,6 +178,7 @@ def test_objects_whose_keys_are_missing_are_reported_and_not_stored(source, own_
     assert list(times(without_source(own_server, giving_up=bucket), bucket)) == ["plain"]
 
 
+@pytest.mark.long
 def test_what_has_expired_here_is_not_copied_again(source, server):
     s3 = make_client(server)
     fill(source, "expiring", [("old/k", b"1"), ("stays", b"2")])
@@ -185,6 +190,7 @@ def test_what_has_expired_here_is_not_copied_again(source, server):
     assert (report["copied"], report["expired"], said(report)) == (0, 1, "")
 
 
+@pytest.mark.long
 def test_histories_still_match_when_either_server_has_expired_old_versions(source, server):
     s3, bucket = make_client(server), "thinned"
     writes = [("here", b"1"), ("here", b"2"), ("there", b"1"), ("there", b"2"), ("deleted", b"1"), ("marked", b"0"), ("marked", None)]
@@ -208,6 +214,7 @@ def test_histories_still_match_when_either_server_has_expired_old_versions(sourc
     assert [history(s3, bucket, key) for key in ("here", "there", "marked")] == [[b"2", b"3"], [b"1", b"2", b"3"], [b"0", None, b"3"]]
 
 
+@pytest.mark.long
 def test_an_overwrite_is_not_dated_before_the_version_that_it_replaces(source, server):
     fill(source, "redated", [("k", b"theirs")], versioned=True)
     s3 = begin("copy", source, server, "redated")

@@ -266,6 +266,7 @@ def test_policies_and_users_do_not_go_to_another_store(ours, other, name):
     assert [request.target for request in writes(other)] == [f"/{name}", f"/{name}/k"]
 
 
+@pytest.mark.long
 def test_versions_of_one_second_are_not_copied_twice(ours, careless, name):
     fill(ours, name, [("k", b"1")], versioned=True)
     for body in (b"2", b"3"):

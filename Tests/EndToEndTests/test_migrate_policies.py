@@ -72,6 +72,7 @@ def test_a_public_policy_arrives_beside_the_block_that_forbids_new_ones(source, 
     assert make_client(server).get_public_access_block(Bucket="blocked")["PublicAccessBlockConfiguration"]["BlockPublicPolicy"]
 
 
+@pytest.mark.long
 @like_aws
 def test_the_next_run_restores_a_block_that_was_left_lifted_but_not_one_that_the_owner_has_lifted(source, server):
     fill(source, "lifted", [])
@@ -85,6 +86,7 @@ def test_the_next_run_restores_a_block_that_was_left_lifted_but_not_one_that_the
         s3.put_public_access_block(Bucket="lifted", PublicAccessBlockConfiguration={"BlockPublicPolicy": False})
 
 
+@pytest.mark.long
 @like_aws
 def test_users_are_locked_out_until_a_policy_that_denies_is_installed(source, server):
     fill(source, "guarded", [("cat", b"meow"), ("dog", b"the held one")])
@@ -120,6 +122,7 @@ def test_a_key_of_a_user_is_not_locked_out_by_its_own_run(source, server):
     assert (run.code, run.document["copied"]) == (0, 1), run
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("bucket, options, status", [
     pytest.param("as-it-is", [], 403, marks=like_aws), ("by-option", ["--from-policies", "minio"], 200), ("by-owner", [], 200),
 ])
@@ -140,6 +143,7 @@ def test_lost_rights_are_reported_with_an_exit_code_of_their_own(source, server,
     assert [(each["what"], "admin:ServerInfo" in each["why"]) for each in report["lost_rights"]] == [("policy diagnostics", True)]
 
 
+@pytest.mark.long
 def test_users_manage_their_own_keys_unless_minio_denies_it(source, server, tmp_path):
     fill(source, "own-keys", [])
     statements = {

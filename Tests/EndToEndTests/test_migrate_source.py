@@ -51,6 +51,7 @@ def text(digest):
     return base64.b64encode(digest).decode()
 
 
+@pytest.mark.long
 def test_all_pages_of_the_list_of_buckets_are_read(source, server, s3):
     pages = {None: ("paged-1", "one"), "one": (None, "two"), "two": ("paged-2", "")}
     for name in ("paged-1", "paged-2"):
@@ -77,6 +78,7 @@ def test_all_pages_of_the_list_of_buckets_are_read(source, server, s3):
     assert run.code != 0 and "does not end" in run.err
 
 
+@pytest.mark.long
 def test_throttling_is_waited_out_at_every_step(source, server, s3):
     fill(source, "throttled", [("k", b"bytes")])
     refusals = {
@@ -156,6 +158,7 @@ def test_objects_with_sse_kms_are_checked_by_their_additional_checksum(source, s
     assert s3.head_object(Bucket="sse-kms", Key="small", ChecksumMode="ENABLED")["ChecksumSHA256"] in checksums["small"].values()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("versioned", [False, True])
 def test_keys_that_minio_hides_are_reported_and_taken_by_name(source, server, s3, tmp_path, versioned):
     bucket = f"hidden-{int(versioned)}"

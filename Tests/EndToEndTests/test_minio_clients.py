@@ -123,6 +123,7 @@ def test_a_presigned_listing_cannot_be_made_a_listener(server):
     assert [Listener(server, "", target=target + more).status for more in ("", "&events=s3:ObjectCreated:*")] == [403, 400]
 
 
+@pytest.mark.long
 def test_a_listener_ends_with_its_presigned_url(server, bucket):
     keys = minio.credentials.Credentials(*USERS["root"])
     base = urllib.parse.urlsplit(f"{server.s3_url}/{bucket}?events=s3%3AObjectCreated%3APut&ping=1")
@@ -130,6 +131,7 @@ def test_a_listener_ends_with_its_presigned_url(server, bucket):
     assert list(Listener(server, bucket, target=f"{url.path}?{url.query}").events()) == []
 
 
+@pytest.mark.long
 def test_listeners_hear_of_deletions_among_many_buckets_as_their_policies_allow(own_server):
     server = own_server.start()
     names = [f"many-{number:04}" for number in range(1080)]
@@ -169,6 +171,7 @@ def test_deleting_a_bucket_does_not_undo_its_denial_of_a_listener(own_server):
     assert next(events) == ("s3:BucketCreated:*", "end", "")
 
 
+@pytest.mark.long
 def test_a_listener_hears_the_last_events_of_a_bucket_whose_tags_changed(server):
     keys = make_user(server, "hears-tagged", {"Action": "s3:Listen*"})
     tags = b"<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"

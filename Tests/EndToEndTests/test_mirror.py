@@ -75,6 +75,7 @@ def test_versions_arrive_once_and_in_order_through_an_outage_and_a_leaders_death
     assert [history(copy.s3, copy.name, key) for key in ("k1", "k2")] == [(bodies, False), (bodies, True)]
 
 
+@pytest.mark.long
 def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
     copy = make_copy()
     cluster, s3 = start(own_cluster, copy.section(), count=3)
@@ -92,6 +93,7 @@ def test_a_late_write_of_a_former_leader_does_not_stay(own_cluster, make_copy):
     copy.wait_for({"k": b"new"})
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("lie", [
     ("PUT", "/k", 400, "<Error><Code>InvalidArgument</Code></Error>"),
     ("GET", "versioning", 200, "<VersioningConfiguration/>"),
@@ -195,6 +197,7 @@ def test_encrypted_objects_need_tls_and_are_encrypted_again(own_cluster, make_co
     assert not secure.s3.list_multipart_uploads(Bucket=secure.name).get("Uploads")
 
 
+@pytest.mark.long
 def test_versions_with_opaque_etags_arrive_once(own_cluster, make_copy, tmp_path):
     authority = Certificate(tmp_path, "authority")
     certificate = authority.issue()

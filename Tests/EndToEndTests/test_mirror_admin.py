@@ -106,6 +106,7 @@ def test_a_node_without_mirrors_shows_nothing_of_them(server):
         assert text and not re.search(r"^mirrors|^Mirror|_mirror_|\"mirrors\"", text, re.MULTILINE)
 
 
+@pytest.mark.long
 def test_the_console_shows_keys_as_text_and_only_to_administrators(cluster):
     node = follower(cluster)
     viewer = make_user(node, "viewer", {"Action": "rustfs:ViewCluster"})

@@ -192,6 +192,7 @@ def test_content_metadata_and_tags_arrive_and_follow_their_changes(mirror):
     mirror.expect_nothing_more()
 
 
+@pytest.mark.long
 def test_blanks_in_metadata_do_not_stop_the_mirror(mirror):
     mirror.put("spaces", ContentDisposition="two  spaces")
     mirror.start()
@@ -219,6 +220,7 @@ def test_an_object_is_copied_even_if_its_tags_are_refused(mirror):
     mirror.expect()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_versions", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_odd_keys_keep_their_names_or_are_named_as_skipped(mirror, has_versions):
     keys = [
@@ -242,6 +244,7 @@ def test_odd_keys_keep_their_names_or_are_named_as_skipped(mirror, has_versions)
     mirror.expect(mirror.ours(without=refused), {key: "" for key in refused if has_versions or key != "/alone"})
 
 
+@pytest.mark.long
 def test_only_the_prefix_is_copied_and_deletions_only_on_request(mirror):
     mirror.target.put("in/theirs", b"not ours")
     for key in ("in/kept", "in/deleted", "out"):
@@ -260,6 +263,7 @@ def test_only_the_prefix_is_copied_and_deletions_only_on_request(mirror):
     assert mirror.status()["deleted"] == 1
 
 
+@pytest.mark.long
 def test_versions_and_delete_markers_arrive_once_and_in_order(mirror):
     def write(era):
         first = mirror.put(f"{era}/many", Tagging="first=yes")["VersionId"]
@@ -343,6 +347,7 @@ def check_secrets(mirror, refusal):
         assert "ServerSideEncryption" in mirror.head(key), key
 
 
+@pytest.mark.long
 def test_encrypted_objects_go_only_to_a_store_that_encrypts_them(secure_mirror):
     # Garage accepts the request to encrypt, and ignores it.
     check_secrets(secure_mirror, {"minio": None, "garage": "does not encrypt", "ceph": "encrypt"}[secure_mirror.kind])

@@ -112,6 +112,7 @@ def test_every_kind_of_event(notifying, receiver):
     assert all(sequencers == sorted(sequencers) for sequencers in receiver.sequencers().values())
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("answer", ["no length", "large", "endless"])
 def test_a_200_is_a_delivery_whatever_its_body(tmp_path, answer):
     key, certificate = tmp_path / "hook.key", tmp_path / "hook.pem"
@@ -232,6 +233,7 @@ def test_a_configuration_is_kept_checked_and_followed(notifying, receiver):
     assert "QueueConfigurations" not in s3.get_bucket_notification_configuration(Bucket=BUCKET)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("arn", ["arn:minio:sqs::HOOK:webhook", "arn:rustfs:sqs:eu-central:hook:webhook"])
 def test_a_setup_for_minio_or_rustfs_keeps_its_arn_and_its_receiver(notifying, receiver, arn):
     server, s3 = notifying
@@ -324,6 +326,7 @@ def test_each_message_has_one_record_and_several_are_in_flight_on_kept_connectio
     assert 8 < len(receiver.ports) < 70
 
 
+@pytest.mark.long
 def test_a_batch_is_split_until_the_rejected_record_waits_alone(tmp_path, receiver, request):
     def held():
         return float(re.search(r"^rustfs_metadata_notifications_delay_seconds\S* (\S+)", server.admin("/metrics")[1], re.MULTILINE)[1])

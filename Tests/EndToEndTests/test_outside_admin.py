@@ -98,6 +98,7 @@ def test_a_move_by_default_is_shown_until_it_ends_and_a_scrub_finds_its_loss(nod
     assert "follows/large" not in str(public)
 
 
+@pytest.mark.long
 def test_a_node_reports_a_failing_store_and_stays_ready(node, far):
     with far.proxy.fault("denied"):
         assert "InvalidAccessKeyId" in run(node, "store scrub far", 69).err
@@ -115,6 +116,7 @@ def reconfigure(cluster, node, extra, **options):
     wait_until(node.is_ready, 60, node.log)
 
 
+@pytest.mark.long
 def test_the_cluster_knows_of_a_node_that_lacks_a_store(own_cluster, outside):
     cluster = own_cluster().start()
     configured, lacking, _ = cluster.nodes
@@ -126,6 +128,7 @@ def test_the_cluster_knows_of_a_node_that_lacks_a_store(own_cluster, outside):
     wait_until(lambda: "outside_store_missing" not in run(configured, "metadata status").out, 30, "the problem ends")
 
 
+@pytest.mark.long
 def test_a_single_node_gives_up_a_store_that_is_lost(own_cluster, outside, make_outside, tmp_path):
     cluster = own_cluster(count=1)
     node = cluster.nodes[0]

@@ -192,6 +192,7 @@ def test_a_second_cluster_and_the_original_do_not_harm_each_other(make, outside,
     expect(start(third), contents)
 
 
+@pytest.mark.long
 def test_a_survivor_without_a_quorum_makes_backups_with_and_without_a_claim(make, tmp_path):
     survivor = make(2)
     survivor.cluster.start()

@@ -81,6 +81,7 @@ def test_an_expiration_rule_keeps_new_bodies_out_whenever_it_is_added(own_server
     assert s3.get_object(Bucket="data", Key="k")["Body"].read() == upload["Body"]
 
 
+@pytest.mark.long
 def test_a_new_rule_takes_effect_with_a_check_and_stops_a_move_under_way(own_server, outside):
     if outside.kind not in ("ceph", "minio"):
         pytest.skip("the other stores handle lifecycle rules in their own ways")
@@ -135,6 +136,7 @@ def test_a_versioned_bucket_takes_bodies(own_server, outside):
     assert "passed the check" in check(own_server)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion")
 @pytest.mark.parametrize(("allowed", "code"), [("other.invalid", 1), ("127.0.0.1", 0)])
 def test_old_tls_is_refused_unless_the_host_is_listed(own_server, make_outside, tmp_path, allowed, code):
@@ -147,6 +149,7 @@ def test_old_tls_is_refused_unless_the_host_is_listed(own_server, make_outside, 
     assert ("no TLS version in common" in check(own_server, code=code)) == (not far.proxy.requests) == bool(code)
 
 
+@pytest.mark.long
 def test_a_store_is_reached_through_a_proxy_and_its_certificate_is_still_checked(own_server, make_outside, tmp_path):
     certificate, key, asked = tmp_path / "cert.pem", tmp_path / "key.pem", set()
     subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=store", "-addext",

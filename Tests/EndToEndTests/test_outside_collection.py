@@ -134,6 +134,7 @@ def test_wrong_listings_do_not_cost_a_backup_its_bodies(start, outside, tmp_path
     assert list(outside.segments()) == segments
 
 
+@pytest.mark.long
 def test_a_restore_does_not_rely_on_a_dropped_claim_that_is_still_listed(start, outside, tmp_path):
     node, path = start(), tmp_path / "file.snap"
     segments = write(node, outside, "wanted")
@@ -169,6 +170,7 @@ def test_the_scrub_covers_backups_and_doubts_wrong_answers(start, outside, tmp_p
     assert ask(node, "POST", "/stores/far/scrub", {})[1]["findings"] == []
 
 
+@pytest.mark.long
 def test_most_of_a_store_is_deleted_only_after_a_confirmation(start, outside):
     node, lineage = start(engine="local"), "a" * 32
     with ThreadPoolExecutor(4) as pool:
@@ -217,6 +219,7 @@ def test_only_one_of_two_copies_of_a_bucket_takes_uploads(start, outside, tmp_pa
     assert (get(leader, "/far/key").status, upload(moved), upload(leader)) == (200, 200, 200)
 
 
+@pytest.mark.long
 def test_a_stamped_single_node_uploads_as_a_cluster_of_an_older_version(start, outside):
     node = start(engine="local")
     wait_until(lambda: len(outside.keys("stamps/")) > 1, 60, "a stamp is logged")
@@ -263,6 +266,7 @@ def test_segments_that_return_after_a_restore_gave_them_up_are_kept(start, outsi
     wait_until(lambda: not outside.segments(), 60, lambda: stores(node))
 
 
+@pytest.mark.long
 def test_late_segments_and_the_remains_of_a_check_do_not_stay(start, outside):
     node = start(engine="local")
     kept, (late,) = write(node, outside, "kept"), write(node, outside, "late")
@@ -278,6 +282,7 @@ def test_late_segments_and_the_remains_of_a_check_do_not_stay(start, outside):
     assert list(outside.segments()) == kept
 
 
+@pytest.mark.long
 def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     heir, other = start(engine="local"), start(engine="local")
     kept, lineage = write(heir, outside, "kept"), stores(other)["lineage"]
@@ -302,6 +307,7 @@ def test_a_lineage_is_adopted_only_after_its_owner_is_gone(start, outside):
     wait_until(lambda: list(outside.segments()) == kept, 60, "the second sweep")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cause", ["slow", *(pytest.param(cause, marks=pytest.mark.long) for cause in ("stopped", "failing"))])
 def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(start, outside, cause):
     # Three hours last twelve seconds for the heir, so that a busy machine may delay a key.
@@ -326,6 +332,7 @@ def test_the_claim_of_a_running_cluster_is_not_dropped_when_it_has_no_rounds(sta
         assert status != 200 and "was running" in str(answer), answer
 
 
+@pytest.mark.long
 def test_a_full_store_does_not_make_a_running_cluster_look_gone(start, outside):
     nodes = [start(engine="local") for _ in range(2)]
     for node in nodes:

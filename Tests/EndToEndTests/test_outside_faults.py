@@ -113,6 +113,7 @@ def test_damage_in_a_later_segment_breaks_the_download_before_any_wrong_byte(nod
     assert get(nodes[1], "/far/long", SEGMENT_BYTES - 100, SEGMENT_BYTES - 1).body == TWO_SEGMENTS[SEGMENT_BYTES - 100 : SEGMENT_BYTES]
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("kind", "name", "cause"), [
     ("down", "far", "is unreachable"), ("slow", "hasty", "is too slow"), ("full", "far", "is full"),
     ("throttled", "far", "is throttling"), ("denied", "far", "refuses"),
@@ -165,6 +166,7 @@ def test_a_claim_is_dropped_in_the_stores_that_work(nodes, stores, tmp_path):
     assert not stores["far"].keys(claim)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["slow", "down"])
 def test_dropping_a_clusters_claim_fails_if_a_deletion_got_no_answer(nodes, stores, kind):
     hasty, lineage = stores["hasty"], os.urandom(16).hex()
@@ -178,6 +180,7 @@ def test_dropping_a_clusters_claim_fails_if_a_deletion_got_no_answer(nodes, stor
         assert not hasty.keys(claim)
 
 
+@pytest.mark.long
 def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, outside):
     uploads, piece = 24, bytes(MIB)
     extra = stores_section(outside.settings(timeout_seconds=600)) + f"storage: {{upload_buffer_bytes: {32 * MIB}}}\n"
@@ -211,6 +214,7 @@ def test_uploads_to_a_stalled_store_wait_instead_of_filling_memory(own_server, o
         outside.proxy.close()
 
 
+@pytest.mark.long
 def test_garbage_is_collected_although_every_bulk_deletion_times_out(own_cluster, outside):
     extra = stores_section(outside.settings(keep_days=1, timeout_seconds=5)) + "lifecycle: {day_seconds: 1}\n"
     node = own_cluster(1, storage={"cache_bytes": 0}, extra=extra).start().nodes[0]
@@ -227,6 +231,7 @@ def test_garbage_is_collected_although_every_bulk_deletion_times_out(own_cluster
     assert get(node, "/bucket/kept").body == BODY
 
 
+@pytest.mark.long
 def test_two_clusters_that_share_a_bucket_collect_only_their_own_garbage(own_cluster, outside):
     extra = stores_section(outside.settings(keep_days=1)) + "lifecycle: {day_seconds: 1}\n"
     # They have the same node id, the same names and the same history.

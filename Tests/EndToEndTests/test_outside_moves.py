@@ -106,6 +106,7 @@ def test_objects_stay_readable_while_they_move_out_on_and_back(cluster, stores):
     remove(cluster, objects)
 
 
+@pytest.mark.long
 def test_a_new_leader_finishes_a_move_and_leftover_files_go_by_themselves(cluster, stores):
     leader = cluster.wait_for_leader()
     follower = next(node for node in cluster.nodes if node is not leader)
@@ -130,6 +131,7 @@ def test_a_new_leader_finishes_a_move_and_leftover_files_go_by_themselves(cluste
     assert wrong(leader, objects) == []
 
 
+@pytest.mark.long
 def test_a_stalled_store_and_a_damaged_body_hold_up_no_other_move(cluster, stores):
     far, cold = stores
     leader = cluster.wait_for_leader()
@@ -152,6 +154,7 @@ def test_a_stalled_store_and_a_damaged_body_hold_up_no_other_move(cluster, store
     remove(cluster, objects)
 
 
+@pytest.mark.long
 def test_a_store_that_refuses_reads_gets_no_further_uploads(cluster, stores):
     proxy, leader = stores[0].proxy, cluster.wait_for_leader()
     fill(leader, "unread", [SIZE])
@@ -195,6 +198,7 @@ def test_transitions_move_versions_to_the_stores_of_their_classes(cluster, store
     assert "would move 1 version " in preview
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("part_count", [0, 2, 17])
 def test_objects_that_share_bodies_move_alone(cluster, part_count):
     node = cluster.nodes[0]

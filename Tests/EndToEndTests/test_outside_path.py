@@ -84,6 +84,7 @@ def fetched_blocks(outside):
     return [(last - first) // (BLOCK + 4) + 1 for first, last in ranges]
 
 
+@pytest.mark.long_but_first
 def test_a_body_goes_to_its_class_or_else_its_buckets_place_or_else_the_default(site, bucket):
     def put(body=SHORT, **options):
         places = written(site, lambda: site.s3.put_object(Bucket=bucket, Key="k", Body=body, **options))
@@ -225,6 +226,7 @@ def test_a_wrong_or_dropped_store_is_refused(own_server, outside, placed):
     assert read(start_with(own_server, outside), "files", "k") == PART
 
 
+@pytest.mark.long
 def test_read_through_copies_objects_to_the_buckets_place(source, own_server, outside):  # noqa: F811
     fill(source, "placed", [("k", SHORT)])
     migrate(source, own_server.start(), "placed", "--no-objects")

@@ -83,6 +83,7 @@ def stop_by(number, node, directory):
     assert put(node, "/files/unknown", b"x") == 500
 
 
+@pytest.mark.long
 def test_a_follower_serves_again_when_its_disk_has_room(own_cluster, tmp_path):
     try:
         disk = SmallDisk(tmp_path / "disk", size="400m")
@@ -183,6 +184,7 @@ def test_a_start_with_too_few_descriptors_names_the_limit(own_cluster, limit):
     assert f"`ulimit -Hn`, which is {limit}," in node.log()
 
 
+@pytest.mark.long
 def test_a_busy_node_without_descriptors_survives(single):
     single.command_prefix = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))]
     start(single)

@@ -192,6 +192,7 @@ def test_a_node_that_stops_does_not_wait_for_the_tls_farewell_of_a_peer_that_han
     assert time.monotonic() - began < 9
 
 
+@pytest.mark.long
 def test_a_cluster_gets_a_secret_and_another_one_by_rolling_restarts_and_no_request_fails(own_cluster, tmp_path):
     cluster = own_cluster(security={})
     cluster.start()
@@ -254,6 +255,7 @@ def crowd(port, stopping, first_bytes):
         connection.close()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("first_bytes", [
     pytest.param(b"", id="silent"),
     pytest.param(b"rfs\0", id="opening", marks=pytest.mark.long),

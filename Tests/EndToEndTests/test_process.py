@@ -219,6 +219,7 @@ def start_with_tls(server, directory, limits=""):
     server.start()
 
 
+@pytest.mark.long
 def test_silent_tls_clients_do_not_hold_up_the_end(own_server, tmp_path):
     grace = 4
     start_with_tls(own_server, tmp_path, f"  limits:\n    shutdown_timeout_seconds: {grace}\n")

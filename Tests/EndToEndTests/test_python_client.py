@@ -251,6 +251,7 @@ def test_multipart_uploads_are_those_of_s3(client, s3, bucket):
         client.list_parts(upload)
 
 
+@pytest.mark.long
 def test_more_uploads_and_parts_than_a_page_has(client, bucket):
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         uploads = list(pool.map(lambda _: client.create_multipart_upload(bucket, "k"), range(1002)))

@@ -258,6 +258,7 @@ def test_more_watches_than_one_connection_carries(client, bucket, pool):
     assert {next(watch).key for watch in watches} == {"k"}
 
 
+@pytest.mark.long
 def test_an_idle_watch_stays_within_the_ping_limit_of_a_proxy(relay, client, bucket, pool):
     def count_watches():
         relay.calls.clear()
@@ -316,6 +317,7 @@ def test_a_forked_child_leaves_the_locks_of_its_parent_alone(client, bucket, mon
         assert lock.is_held and client.head_object(bucket, lock.key).lease == lease.id
 
 
+@pytest.mark.long
 def test_every_kind_of_call_leaves_a_frozen_leader(own_cluster, pool):
     cluster = own_cluster().start()
     leader, body = cluster.wait_for_leader(), bytes(200_000)

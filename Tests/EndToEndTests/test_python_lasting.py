@@ -376,6 +376,7 @@ def test_a_proxy_is_bypassed_only_on_request_and_while_it_is_down(scripted):
         wait_until(lambda: client.get_bucket("b") and "GetBucket" in proxy.calls, 60, "the return to the proxy")
 
 
+@pytest.mark.long
 def test_a_client_outlives_the_only_node_that_it_was_given(own_cluster):
     cluster = own_cluster().start()
     leader = cluster.wait_for_leader()

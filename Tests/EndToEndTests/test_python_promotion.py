@@ -29,6 +29,7 @@ def test_a_single_node_refuses_calls_that_name_a_cluster(server, user, named, ex
         assert failure(store.ListBuckets)[:2] == failure(lambda: list(store.KeepAlive(iter([]))))[:2] == expected
 
 
+@pytest.mark.long
 def test_a_client_uses_one_cluster_at_a_time(own_cluster):
     cluster = own_cluster(proxied=True).start()
     old = cluster.wait_for_leader()

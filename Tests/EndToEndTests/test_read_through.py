@@ -51,6 +51,7 @@ def names(s3, bucket, operation="list_objects_v2", **options):
     return found
 
 
+@pytest.mark.long
 def test_the_feed_tells_a_copy_from_the_write_that_needed_it(switch, own_server):
     s3 = switch("acted", [("k", b"old")], versioned=True)
     s3.put_object(Bucket="acted", Key="k", Body=b"new")
@@ -116,6 +117,7 @@ def test_a_bucket_with_notes_and_no_mark_is_marked_only_if_a_key_is_missing(sour
     assert read(without_source(own_server), "unmarked", "old") == b"old"
 
 
+@pytest.mark.long
 def test_a_listing_with_metadata_asks_the_source(source, switch, own_server):
     s3 = switch("described", [])
     source.s3.put_object(Bucket="described", Key="there", Metadata={"colour": "red"}, Tagging="team=a")
@@ -128,6 +130,7 @@ def test_a_listing_with_metadata_asks_the_source(source, switch, own_server):
         assert raw(own_server, "GET", "/described?list-type=2&metadata=true").status == status
 
 
+@pytest.mark.long
 def test_notes_offer_no_way_around_a_quota(source, switch, own_server):
     s3 = switch("noted", [(key, b"old") for key in ("denied", "replaced", "there")])
     own_server.admin_port = int(own_server.admin_url.rsplit(":", 1)[1])
@@ -206,6 +209,7 @@ def test_no_other_spelling_of_a_key_reads_it(source, switch, own_server):
     assert read(s3, "alias", "folder/") == b""
 
 
+@pytest.mark.long
 def test_a_key_that_the_node_does_not_find_is_not_given_up(source, switch, own_server):
     switch("missed", [("k", b"old")])
     source.fault = lambda method, target, *_: target == "/missed/k" and (404, b"<Error><Code>NoSuchKey</Code></Error>")
@@ -215,6 +219,7 @@ def test_a_key_that_the_node_does_not_find_is_not_given_up(source, switch, own_s
     assert read(without_source(own_server), "missed", "k") == b"old"
 
 
+@pytest.mark.long
 def test_a_write_finds_a_key_that_the_source_serves_and_does_not_list(source, switch):
     s3 = switch("unlisted", [("a/b", b"old"), ("a", b"")], versioned=True)
     nothing = b"<ListVersionsResult><IsTruncated>false</IsTruncated></ListVersionsResult>"
@@ -236,6 +241,7 @@ def test_listings_have_both_sides_and_nothing_that_was_deleted(switch):
     assert error_of(lambda: s3.delete_bucket(Bucket="lists"))[0] == 501
 
 
+@pytest.mark.long
 def test_any_delimiter_works_although_the_source_knows_only_the_slash(source, switch):
     theirs = [f"a-{n}" for n in range(7)] + ["b/c-1", "b0", "c--3", "c-1/2", "d-1", "e-", "fé1", "fé2"]
     s3 = switch("delimiters", [(key, b"old") for key in theirs])
@@ -248,6 +254,7 @@ def test_any_delimiter_works_although_the_source_knows_only_the_slash(source, sw
         assert names(s3, "delimiters", Prefix=prefix, Delimiter=delimiter, MaxKeys=count) == expected
 
 
+@pytest.mark.long
 def test_a_throttled_read_is_repeated_and_a_copy_keeps_its_checksum(source, switch, own_server):
     s3 = switch("summed", [("plain", b"old"), ("parts", PARTS)])
     checksum = base64.b64encode(hashlib.sha256(b"old").digest()).decode()
@@ -284,6 +291,7 @@ def test_copies_that_hang_do_not_keep_out_a_quick_one(source, switch, own_server
     assert read(s3, "slots", "quick") == b"old"
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("versioned", [False, True])
 def test_writes_find_what_the_source_has_and_outlast_the_copy(source, switch, own_server, versioned):
     bucket = f"writes-{int(versioned)}"
@@ -332,6 +340,7 @@ def test_a_copy_under_way_loses_against_clients(source, switch, own_server):
     assert names(s3, "races") == ["replaced"] and read(s3, "races", "replaced") == b""
 
 
+@pytest.mark.long
 def test_half_a_history_is_never_shown_and_goes_on_after_a_crash(source, switch, own_server):
     s3 = switch("half", [("k", b"first"), ("k", None), ("k", b"slow bytes"), ("k", PARTS), ("k", b"newest")], versioned=True)
     reached, release = source.hold(b"slow bytes")
@@ -364,6 +373,7 @@ def test_nobody_takes_the_name_of_the_notes_beforehand(alice):
     assert error_of(lambda: alice.create_bucket(Bucket="rustfs-read-through-0-1"))[1] == "InvalidBucketName"
 
 
+@pytest.mark.long
 def test_of_three_nodes_one_wins_a_swap_and_each_version_is_copied_once(source, own_cluster):
     versions = [b"first", PARTS[0][:300_000], b"third"]
     fill(source, "three", [("k", body) for body in versions], versioned=True)
@@ -429,6 +439,7 @@ def test_a_download_reserves_memory_for_its_connection_to_the_source(source, swi
     wait_for(lambda: pools(own_server)["transfers"] == 0)
 
 
+@pytest.mark.long
 def test_a_download_from_the_source_goes_on_while_uploads_hold_all_room(source, switch, own_server):
     body, sizes = bytes(range(256)) * 200_000, []
     switch("crowded", [("large", body)]).create_bucket(Bucket="uploads")

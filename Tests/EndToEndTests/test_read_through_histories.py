@@ -28,6 +28,7 @@ def page_of(target, ids):
     return 200, f"<ListVersionsResult>{''.join(entries)}{more}</ListVersionsResult>".encode()
 
 
+@pytest.mark.long
 def test_copies_of_long_histories_take_little_memory(source, switch, own_server):
     switch("long", [], versioned=True)
     keys, ids = [f"{number}{'k' * 1000}" for number in range(4)], [f"v{number}" for number in range(20_000)]
@@ -54,6 +55,7 @@ def test_copies_of_long_histories_take_little_memory(source, switch, own_server)
     assert all("versionId=v0" in target for target in copying)
 
 
+@pytest.mark.long
 def test_a_long_history_arrives_whole_although_a_later_listing_is_wrong(source, switch, own_server):
     switch("parts", [], versioned=True)
     # Objects stand on both sides of each point at which the node lists the key again, and delete markers fill the rest.
@@ -87,6 +89,7 @@ def interrupted_copy(source, server, bucket):
     return ids
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(
     "lost, expected",
     [("a", "abcde"), ("b", "abcde"), ("abc", "abcde"), ("d", "abce"), ("de", "abc"), ("c", "abcabde"), ("abcde", "abc-")],

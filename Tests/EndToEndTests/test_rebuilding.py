@@ -124,6 +124,7 @@ def test_a_standby_finds_another_cluster_at_the_address_of_its_voter(own_sites):
     wait_for_rivals(voter, standby)
 
 
+@pytest.mark.long
 def test_the_preview_dates_its_lag_and_a_plan_takes_surplus_votes_back(own_sites):
     cluster = own_sites({"east": 1}, standby={"west": 2}).start()
     old, *west = cluster.nodes

@@ -198,6 +198,7 @@ def test_a_differential_backup_is_restored_whole(archive):
     finish_upload(node)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("archive", [(release, kind) for release in RECENT for kind in KINDS], ids="-".join, indirect=True)
 def test_a_request_id_is_still_known(archive, tmp_path):
     """Ids last for minutes, so the nodes' clocks go on from where the archive ends."""
@@ -211,6 +212,7 @@ def test_a_request_id_is_still_known(archive, tmp_path):
     assert failure(lambda: identified_write(cluster.nodes[0], attempt=2, data=b"other"))[1] == "IdempotencyParameterMismatch"
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("release", RELEASES)
 def test_a_long_log_is_applied_as_its_release_did(release, tmp_path):
     recorded = unpack(backlog.archive_of(release), tmp_path)
@@ -222,6 +224,7 @@ def test_a_long_log_is_applied_as_its_release_did(release, tmp_path):
         assert_upgraded(cluster)
 
 
+@pytest.mark.long
 def test_an_old_entry_that_outgrows_memory_stays_atomic(tmp_path):
     unpack(spill.ARCHIVE, tmp_path)
     with contextlib.closing(spill.cluster_in(tmp_path)) as cluster:
@@ -234,6 +237,7 @@ def test_an_old_entry_that_outgrows_memory_stays_atomic(tmp_path):
                 node.kill()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("archive", [("bac53a4", "cluster")], ids="-".join, indirect=True)
 def test_an_old_cluster_without_a_quorum_recovers_through_a_snapshot_file(archive):
     cluster, recorded = archive
@@ -262,6 +266,7 @@ def test_a_promotion_that_version_13_began_is_finished(tmp_path):
         assert_upgraded(cluster)
 
 
+@pytest.mark.long
 def test_a_node_that_version_13_superseded_stays_down_until_it_is_reinstated(tmp_path):
     recorded = unpack(promotion.archive_of("promoted"), tmp_path)
     with contextlib.closing(promotion.TwoSites(tmp_path)) as cluster:

@@ -76,6 +76,7 @@ def rewind(site, bucket, moment):
     return rustfs_admin("bucket", "rewind", "--bucket", bucket, "--to", moment, "--yes", node=site.node)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("lose", "where", "body", "options", "statuses"), [
     (lose_files, "local", SMALL, {}, (500, 400)),
     (lose_last_segments, "far", LARGE, {}, (500, 400)),

@@ -24,6 +24,7 @@ def ticket_of(node):
     return wait_until(lambda: Store(node.grpc_address).GetFeatures().session_ticket, 30, "a ticket for sessions")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("in_session", [False, True], ids=["request id", "session"])
 def test_every_write_answers_the_same_at_other_nodes(own_cluster, in_session):
     cluster = own_cluster(replication={"request_timeout_ms": 3000}).start()

@@ -123,6 +123,7 @@ def test_a_running_cluster_gets_an_earlier_state_back(own_cluster):
         assert get(cluster.nodes[2], path).body == body
 
 
+@pytest.mark.long
 def test_what_writes_meanwhile_is_told_the_truth(own_cluster):
     """Requests go on; none fails. What was acknowledged after the restore is there afterwards."""
     cluster = own_cluster(3).start()
@@ -303,6 +304,7 @@ def test_bodies_of_the_replaced_state_go_even_if_nodes_restart_first(own_cluster
         wait_until(lambda node=node: not list(node.data.rglob("EXPLAINED")), 60, node.log)
 
 
+@pytest.mark.long
 def test_a_cluster_of_one(own_cluster):
     cluster = own_cluster(1, replication=TIDY).start()
     contents = fill(cluster.nodes[0], count=5)
@@ -329,12 +331,14 @@ def shared(workspace):
     cluster.close()
 
 
+@pytest.mark.long
 def test_without_data_it_is_restored_if_every_body_is_there(shared):
     assert put(shared.nodes[2], f"/{BUCKET}/small/0", b"another").status == 200
     restored(shared.nodes[2], shared.without_data)
     expect(shared.nodes, shared.contents)
 
 
+@pytest.mark.long
 def test_bodies_that_are_absent_are_counted_and_nothing_changes(shared):
     name = f"/{BUCKET}/size/5"
     assert shared.nodes[0].client().request("DELETE", name).status == 204
@@ -395,6 +399,7 @@ def test_a_cluster_with_a_member_that_could_not_read_the_file_refuses_it(own_clu
     assert "this restore requires version" in refused(mixed.nodes[0], shared.with_data, "ClusterVersion")
 
 
+@pytest.mark.long
 def test_a_node_stops_cleanly_during_a_restore(own_cluster):
     cluster = own_cluster()
     disks, node, path = SickDisks(cluster), cluster.nodes[0], cluster.directory / "stopped.snap"

@@ -81,6 +81,7 @@ def back_up_with_long_log(node, path):
     return saved
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("count", [3, 0], ids=["cluster", "single"])
 def test_everything_returns_and_new_ids_follow_the_lost_ones(own_cluster, outside, count):
     cluster = make(own_cluster, count, extra=SETTINGS + stores_section(outside.settings()))
@@ -314,6 +315,7 @@ def test_a_restored_cluster_knows_the_earlier_backups_of_its_original(own_cluste
     assert_a_recreated_bucket_stays_private(node, path)
 
 
+@pytest.mark.long
 def test_a_single_node_knows_its_own_backup_from_before_its_first_bucket(own_cluster):
     cluster = make(own_cluster, 0).start()
     node, path = cluster.nodes[0], cluster.directory / "night.snap"

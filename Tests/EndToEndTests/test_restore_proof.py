@@ -95,6 +95,7 @@ def test_files_that_are_damaged_on_every_node_are_replaced_from_the_backup(own_c
     expect(cluster, contents)
 
 
+@pytest.mark.long
 def test_only_what_no_member_has_is_given_up_even_under_a_lock(own_cluster, tmp_path):
     cluster = own_cluster(3).start()
     node, down, last = cluster.nodes

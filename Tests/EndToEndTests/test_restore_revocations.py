@@ -165,6 +165,7 @@ def test_a_key_that_is_deleted_during_a_restore_stays_revoked(own_cluster, tmp_p
     assert len(active) == 1 and active[0] not in keys
 
 
+@pytest.mark.long
 def test_a_secret_that_a_later_backup_has_replaced_does_not_stay(own_cluster, tmp_path):
     node, _, _ = serving(own_cluster)
     make_user(node, "app", EVERYTHING)
@@ -186,6 +187,7 @@ def test_a_secret_that_a_later_backup_has_replaced_does_not_stay(own_cluster, tm
     assert [reads(spare, ("app", secret)) for secret in secrets.values()] == [False, True]
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("first", ["online", "offline"])
 def test_a_later_backup_of_the_original_brings_its_revocations_and_keeps_ours(own_cluster, tmp_path, first):
     origin, s3, iam = serving(own_cluster)
@@ -238,6 +240,7 @@ def test_a_later_backup_of_the_original_brings_its_revocations_and_keeps_ours(ow
     admin(spare, "metadata", "verify", "--deep")
 
 
+@pytest.mark.long
 def test_a_replaced_secret_survives_an_earlier_and_then_a_later_backup(own_cluster, tmp_path):
     node, _, iam = serving(own_cluster)
     leaked = make_user(node, "app", EVERYTHING)
@@ -278,6 +281,7 @@ def test_a_backup_of_a_sibling_from_an_older_backup_revives_nothing(own_cluster,
     assert not reads(production, keys)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("right", ["key", "bucket policy"])
 def test_a_node_that_has_missed_a_restore_admits_nobody_by_what_it_knew(own_cluster, tmp_path, right):
     cluster = own_cluster().start()

@@ -93,6 +93,7 @@ def test_a_restore_needs_room_on_running_members_and_one_that_returns_says_what_
     assert "no_room_to_restore" not in own_problems(tight)
 
 
+@pytest.mark.long
 def test_the_bodies_that_a_member_lacks_count(site, tmp_path):
     (cluster, disk), path = site, tmp_path / "backup.snap"
     roomy = cluster.node(1)

@@ -155,6 +155,7 @@ def public(bucket, key="*"):
     return policy(Action="s3:GetObject", Principal="*", Resource=f"arn:aws:s3:::{bucket}/{key}")
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("way", ["policy", "block"])
 def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
     leader, far = nodes
@@ -184,6 +185,7 @@ def test_no_copy_commits_after_the_right_to_its_source_has_gone(nodes, way):
     assert state() == acknowledged
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [1, 200_000])
 def test_copies_go_on_while_the_policy_of_their_source_changes(nodes, size):
     leader, far = nodes

@@ -81,6 +81,7 @@ def checkout(tmp_path):
     checkout.process.wait(60)
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_ready_does_not_wait_for_rustfs_admin(checkout, tmp_path, nodes):
     (tmp_path / "rustfs-admin.hold").touch()
@@ -107,6 +108,7 @@ def test_nothing_starts_without_a_program_that_it_needs(checkout, tmp_path, prod
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("product", ["rustfs-metadata", "rustfs-admin"])
 @pytest.mark.parametrize(("send", "number"), [(os.killpg, signal.SIGINT), (os.kill, signal.SIGTERM)], ids=["ctrl-c", "sigterm"])
 def test_no_build_outlives_the_script(checkout, tmp_path, product, send, number):

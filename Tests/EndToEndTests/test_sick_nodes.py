@@ -102,6 +102,7 @@ def test_the_sound_follower_wins_the_election_and_not_the_full_one(start):
         assert winner is sound
 
 
+@pytest.mark.long
 def test_writes_through_a_follower_cross_a_narrow_link_once(start):
     # The links need some seconds for the writes, and a busy machine may need more.
     cluster, _, (leader, follower, _) = start(proxied=True, replication={"request_timeout_ms": 30_000})
@@ -123,6 +124,7 @@ def test_a_leader_is_elected_within_a_few_slow_syncs(start):
     assert winner.status()["term"] - term <= 4
 
 
+@pytest.mark.long
 def test_a_follower_whose_log_hangs_says_so_and_is_not_ready(start):
     cluster, disks, (leader, sick, _) = start()
     with disks.fault(sick, "log", "hanging"):
@@ -134,6 +136,7 @@ def test_a_follower_whose_log_hangs_says_so_and_is_not_ready(start):
     wait_for_status(sick, "GET", "/app/key", 200)
 
 
+@pytest.mark.long
 def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
     cluster, disks, (sick, *sound) = start()
     with disks.fault(sick, "store", "hanging"):
@@ -142,6 +145,7 @@ def test_an_idle_leader_whose_store_disk_hangs_hands_over(start):
     cluster.wait_until_ready()
 
 
+@pytest.mark.long
 def test_a_second_signal_ends_a_node_whose_log_hangs(start):
     _, disks, (leader, sick, _) = start()
     with disks.fault(sick, "log", "hanging"):
@@ -153,6 +157,7 @@ def test_a_second_signal_ends_a_node_whose_log_hangs(start):
         assert sick.process.wait(PATIENCE) == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_session", [False, True])
 def test_a_user_renews_through_a_follower_that_is_behind_until_it_is_revoked(start, has_session):
     _, disks, (leader, behind, _) = start()

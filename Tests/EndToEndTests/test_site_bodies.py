@@ -75,6 +75,7 @@ def test_a_body_enters_a_standby_site_once(own_sites):
     assert get(east, "/files/back").body == back
 
 
+@pytest.mark.long
 def test_a_reader_keeps_no_bodies_and_reads_through_its_cache(own_sites):
     cluster = own_sites(voters={"east": 3}).start()
     members = list(cluster.nodes)
@@ -169,6 +170,7 @@ def test_a_promoted_site_deletes_inherited_copies_only_once_the_old_claim_is_dro
     assert get(west, "/files/kept").body == kept
 
 
+@pytest.mark.long
 def test_only_what_no_survivor_has_is_lost(own_sites):
     cluster = own_sites(voters={"east": 1}, standby={"west": 2}).start()
     east, west = cluster.nodes[0], cluster.site("west")

@@ -192,6 +192,7 @@ def test_the_runbooks_switch_promote_and_rejoin(own_sites):
     cluster.wait_until_equal()
 
 
+@pytest.mark.long
 def test_wrong_promotions_change_nothing_and_one_survivor_recovers_the_quorum(own_sites):
     cluster = own_sites({"east": 3}).start()
     first, second, third = cluster.nodes
@@ -257,6 +258,7 @@ def test_of_two_sites_that_were_promoted_in_isolation_the_later_one_wins(own_sit
     assert request(east[0], "GET", "/docs/of-west").status == 200
 
 
+@pytest.mark.long
 def test_a_notice_in_an_outside_store_stops_the_old_site_until_it_is_reinstated(own_sites, outside):
     cluster = own_sites({"east": 1}, standby={"west": 1}, extra=stores_section(outside)).start()
     old, new = cluster.nodes

@@ -189,6 +189,7 @@ def test_the_console_draws_sites_and_steers_the_autopilot(planned, console):
     console.inspect("workers")
 
 
+@pytest.mark.long
 def test_the_console_names_a_drain_and_a_silent_site(sites, console):
     standby, spare = sites.nodes[1:3]
     sites.run("metadata", "drain", "--id", 3)
@@ -204,6 +205,7 @@ def test_the_console_names_a_drain_and_a_silent_site(sites, console):
         sites.wait_until_ready()
 
 
+@pytest.mark.long
 def test_the_console_warns_of_throttling_and_of_what_a_promotion_left(sites, console):
     counts = itertools.count()
 

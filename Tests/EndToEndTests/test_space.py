@@ -74,6 +74,7 @@ def store_bytes(node):
 
 
 # The replica has room until its Raft log takes another segment of 64 MiB, which it must give back too.
+@pytest.mark.long_but_first
 @pytest.mark.parametrize(("engine", "room"), [("local", 15 * MIB), ("replicated", 60 * MIB)])
 def test_deleting_small_objects_empties_a_full_disk(start_on_small_disk, engine, room):
     node, client, _ = start_on_small_disk(engine, reserved_bytes=200 * MIB, leaving=200 * MIB + room)
@@ -96,6 +97,7 @@ def test_deleting_small_objects_empties_a_full_disk(start_on_small_disk, engine,
     assert [number for number in kept if client.request("GET", f"/pictures/{number}").body != body_of(number)] == []
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 def test_a_flush_that_finds_the_disk_full_loses_no_write(start_on_small_disk, engine):
     node, client, disk = start_on_small_disk(engine, reserved_bytes=0, leaving=8 * MIB)

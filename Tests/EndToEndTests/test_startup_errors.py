@@ -63,6 +63,7 @@ def starts(node, failing, calls, error):
         yield refused
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("engine", ["local", "replicated"])
 @pytest.mark.parametrize("error", [errno.EACCES, errno.ENOENT, errno.ESTALE])
 def test_a_failed_access_does_not_replace_the_store(own_cluster, failing, engine, error):
@@ -71,6 +72,7 @@ def test_a_failed_access_does_not_replace_the_store(own_cluster, failing, engine
         assert is_whole(node) and "Assertion" not in node.log()
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("calls, error", [("* */kv/*.log", errno.EIO), ("* */kv/*.log", errno.ENOENT), ("opendir */kv", errno.ENOENT)])
 def test_an_error_does_not_hide_a_damaged_log(own_cluster, failing, calls, error):
     node = fill(make(own_cluster))

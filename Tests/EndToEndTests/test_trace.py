@@ -178,6 +178,7 @@ def test_a_trace_needs_credentials_and_ends_with_them(node, trace, workspace, ow
     assert (run.code, "admin.token_file" in run.err) == (77, True), run
 
 
+@pytest.mark.long
 def test_a_trace_follows_all_nodes_through_failures(own_cluster, trace):
     first, second, third = own_cluster(admin={"token": TOKEN}).start().nodes
     tracer, narrow = trace([first, second], "--all"), trace([first], "--all", "--node", "3")

@@ -78,6 +78,7 @@ def test_a_cluster_is_upgraded_node_by_node_and_can_go_back_until_the_last(clust
     cluster.wait_until_equal()
 
 
+@pytest.mark.long
 def test_an_operator_holds_the_new_rules_back(cluster):
     held, limit = cluster.nodes[1], f"    cluster_version_max: {PREVIOUS}\n"
     held.configuration_path.write_text(

@@ -83,6 +83,7 @@ def test_an_oversized_ciphertext_is_not_the_client_s_fault(vaults, node):
     assert "too long to store" in unavailable(lambda: objects.put("secret", "tax"))
 
 
+@pytest.mark.long_but_first
 @pytest.mark.parametrize("operation", ["put", "start", "part", "rename"])
 def test_one_wrong_answer_fails_a_write(vaults, node, operation):
     objects = Objects(node)
