@@ -260,6 +260,29 @@ def assert_a_recreated_bucket_stays_private(node, path):
     assert get(node, "/files/key").body == b"secret"
 
 
+@pytest.mark.long
+def test_a_grown_cluster_knows_the_backups_of_its_single_node(own_cluster):
+    cluster = make(own_cluster, 0).start()
+    node, path = cluster.nodes[0], cluster.directory / "night.snap"
+    back_up_public_bucket(node, path)
+    backups.create(node, cluster.directory / "later.snap")
+    node.stop()
+    cluster.write_configuration(node)
+    assert_a_recreated_bucket_stays_private(cluster.start().nodes[0], path)
+
+
+@pytest.mark.long
+def test_a_promoted_cluster_knows_its_earlier_backups(own_sites):
+    cluster = own_sites({"east": 1}, standby={"west": 1}).start()
+    (old, new), path = cluster.nodes, cluster.directory / "night.snap"
+    back_up_public_bucket(old, path)
+    backups.create(old, cluster.directory / "later.snap")
+    cluster.wait_until_equal()
+    old.kill()
+    promote_when_possible(new, "2")
+    assert_a_recreated_bucket_stays_private(new, path)
+
+
 def test_a_single_node_knows_its_own_backup_without_a_common_bucket_or_user(own_cluster):
     cluster = make(own_cluster, 0).start()
     node, path = cluster.nodes[0], cluster.directory / "night.snap"
